@@ -6,6 +6,7 @@
 %% GET  /api/entente/virtual-hosts every virtual host with its tags
 %% POST /api/entente/virtual-hosts {"names": [name]}: all that is in them; those that are not there are left out
 %% GET  /api/entente/queues       how every queue stands, by virtual host and name
+%% GET  /api/entente/depths?vhost=NAME&…  depth and traffic of the queues that this node leads, see rabbit_entente_depths
 %% GET  /api/entente/features     {"features": [name], "nodes": {node: [name]}}: what Clients may do beyond RabbitMQ's permissions, on all nodes and on
 %%                                each: `declare', `mqtt-sessions', `reply-queues', `send-by-name'. A node that answers 404 has none of it
 %% POST /api/entente/messages     {"vhost", "queues": [name]}: how many messages each holds now; null where nobody can tell
@@ -24,14 +25,14 @@
 -define(MOST, 1_000).
 -define(TIMEOUT, 5_000).
 
-dispatcher() -> [{"/entente/" ++ atom_to_list(What), ?MODULE, [What]} || What <- ['virtual-hosts', features, queues, members, leaders, messages, connections, removal]].
+dispatcher() -> [{"/entente/" ++ atom_to_list(What), ?MODULE, [What]} || What <- ['virtual-hosts', depths, features, queues, members, leaders, messages, connections, removal]].
 
 web_ui() -> [].
 
 init(Request, [What]) -> {cowboy_rest, rabbit_mgmt_headers:set_common_permission_headers(Request, ?MODULE), {What, #context{}}}.
 
 allowed_methods(Request, {What, _} = State) when What =:= members; What =:= 'virtual-hosts' -> {[<<"GET">>, <<"HEAD">>, <<"POST">>, <<"OPTIONS">>], Request, State};
-allowed_methods(Request, {What, _} = State) when What =:= queues; What =:= features -> {[<<"GET">>, <<"HEAD">>, <<"OPTIONS">>], Request, State};
+allowed_methods(Request, {What, _} = State) when What =:= depths; What =:= queues; What =:= features -> {[<<"GET">>, <<"HEAD">>, <<"OPTIONS">>], Request, State};
 allowed_methods(Request, State) -> {[<<"POST">>, <<"OPTIONS">>], Request, State}.
 
 is_authorized(Request0, {What, Context0}) ->
@@ -53,6 +54,9 @@ to_json(Request, {members, _} = State) ->
     end;
 to_json(Request, {'virtual-hosts', _} = State) ->
     {rabbit_json:encode(#{virtual_hosts => rabbit_entente_hosts:list()}), Request, State};
+to_json(Request, {depths, _} = State) ->
+    Hosts = [Host || {<<"vhost">>, Host} <- cowboy_req:parse_qs(Request)],
+    {json:encode(rabbit_entente_depths:local(Hosts)), Request, State};
 to_json(Request, {features, _} = State) ->
     Nodes = rabbit_entente_features:all(),
     {rabbit_json:encode(#{features => rabbit_entente_features:common(Nodes), nodes => Nodes}), Request, State};

@@ -4,7 +4,7 @@
 %% and each node is asked once how the queues stand that have something there.
 -module(rabbit_entente_hosts).
 
--export([list/0, read/1, queues/0, local/1, state/3]).
+-export([list/0, read/1, queues/0, local/1, state/3, counts/1]).
 
 -export_type([state/0]).
 
@@ -14,7 +14,7 @@
 %% For more virtual hosts a table is read whole, and not searched for each of them.
 -define(FEW, 4).
 
-%% The leader and who runs, as places in the list of nodes, and the figures: ready, delivered, all, consumers. Null is not known.
+%% The leader and who runs, as places in the list of nodes, and the counts: ready, delivered, all, consumers. Null is not known.
 -type state() :: [non_neg_integer() | null | [non_neg_integer() | null]].
 %% What a node says of its member of a queue.
 -type told() :: follows | {leads, [non_neg_integer() | null]}.
@@ -97,20 +97,21 @@ told(Name, Process) when is_atom(Process), Process =/= none ->
         undefined -> [];
         _ ->
             case ets:lookup_element(ra_state, Process, 2, none) of
-                leader -> [{leads, figures(Name)}];
+                leader -> [{leads, counts(Name)}];
                 _ -> [follows]
             end
     end;
 told(Name, Process) when node(Process) =:= node() ->
     case is_process_alive(Process) of
-        true -> [{leads, figures(Name)}];
+        true -> [{leads, counts(Name)}];
         false -> []
     end;
 %% A copy of a stream: its coordinator starts it again where it ended.
 told(_, _) -> [follows].
 
 %% As they were published last. A queue that has published nothing yet has none, and that is not zero.
-figures(Name) ->
+-spec counts(rabbit_types:r(queue)) -> [non_neg_integer() | null].
+counts(Name) ->
     case ets:lookup(queue_coarse_metrics, Name) of
         [{_, Ready, Delivered, All, _}] ->
             Consumers = proplists:get_value(consumers, ets:lookup_element(queue_metrics, Name, 2, []), null),
@@ -126,8 +127,8 @@ state({Name, _, Members}, Nodes, Told) ->
                  true -> null;
                  false -> [place(Node, Nodes) || {Node, What} <- Said, What =/= gone]
              end,
-    case [{Node, Figures} || {Node, {leads, Figures}} <- Said] of
-        [{Leader, Figures}] -> [place(Leader, Nodes), Online | Figures];
+    case [{Node, Counts} || {Node, {leads, Counts}} <- Said] of
+        [{Leader, Counts}] -> [place(Leader, Nodes), Online | Counts];
         %% None, or two in the moment after an election.
         _ -> [null, Online, null, null, null, null]
     end.

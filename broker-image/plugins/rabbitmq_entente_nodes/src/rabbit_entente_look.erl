@@ -3,6 +3,7 @@
 %% GET  /queues/VIRTUAL-HOST/QUEUE/messages?most=100&bytes=1024   a line of JSON for each message, and a last line {"end": true}
 %% DELETE /queues/VIRTUAL-HOST/QUEUE/messages                     deletes them all, as a receiver may: {"purged": 3}
 %% POST /queues/VIRTUAL-HOST/QUEUE/retry                          has messages that wait for a retry delivered now: {"retried": 3}
+%% POST /queues/VIRTUAL-HOST with a list of names                 depth and traffic of these queues, see rabbit_entente_depths
 -module(rabbit_entente_look).
 
 -behaviour(cowboy_handler).
@@ -23,7 +24,8 @@
 
 %% A node without this port is better than none.
 start() ->
-    Routes = cowboy_router:compile([{'_', [{"/queues/:host/:queue/messages", ?MODULE, messages}, {"/queues/:host/:queue/retry", ?MODULE, retry}]}]),
+    Routes = cowboy_router:compile([{'_', [{"/queues/:host/:queue/messages", ?MODULE, messages}, {"/queues/:host/:queue/retry", ?MODULE, retry},
+                                           {"/queues/:host", ?MODULE, depths}]}]),
     try rabbit_web_dispatch:register_context_handler(?MODULE, listener(), "", Routes, "Entente") of
         {ok, _} -> ok
     catch
@@ -37,18 +39,29 @@ listener() ->
     [{port, ?PORT}, {max_connections, ?CONNECTIONS}, {ssl, application:get_env(rabbit, ssl_listeners, []) =/= []}].
 
 init(Request, What) ->
-    Name = rabbit_misc:r(cowboy_req:binding(host, Request), queue, cowboy_req:binding(queue, Request)),
-    Answered = case user(Request, Name) of
-                   {ok, User} ->
-                       case may_receive(User, Name, Request) of
-                           true -> answer(cowboy_req:method(Request), What, Name, Request);
-                           false -> refuse(403, <<"this user may not receive from this queue">>, Request)
-                       end;
+    Host = cowboy_req:binding(host, Request),
+    Answered = case user(Request, Host) of
+                   {ok, User} -> serve(What, User, Host, Request);
                    refused -> refuse(401, <<"user name or password are wrong">>, Request)
                end,
     {ok, Answered, What}.
 
-user(Request, #resource{virtual_host = Host}) ->
+serve(depths, User, Host, Request0) ->
+    {_, Body, Request} = cowboy_req:read_body(Request0, #{length => ?BYTES}),
+    case rabbit_json:try_decode(Body) of
+        {ok, Names} when is_list(Names), length(Names) =< ?MOST ->
+            Allowed = #{Name => [] || Name <- Names, is_binary(Name), may_receive(User, rabbit_misc:r(Host, queue, Name), Request)},
+            reply(200, [Depth || map_size(Allowed) > 0, [_, Name | _] = Depth <- rabbit_entente_depths:all([Host]), is_map_key(Name, Allowed)], Request);
+        _ -> refuse(400, iolist_to_binary(io_lib:format("the body must be a list of at most ~b names", [?MOST])), Request)
+    end;
+serve(What, User, Host, Request) ->
+    Name = rabbit_misc:r(Host, queue, cowboy_req:binding(queue, Request)),
+    case may_receive(User, Name, Request) of
+        true -> answer(cowboy_req:method(Request), What, Name, Request);
+        false -> refuse(403, <<"this user may not receive from this queue">>, Request)
+    end.
+
+user(Request, Host) ->
     {Address, _} = cowboy_req:peer(Request),
     maybe
         {basic, Name, Password} ?= cowboy_req:parse_header(<<"authorization">>, Request),

@@ -4,7 +4,7 @@
 %% no more than where the messages are in its log. They are read from there outside it.
 -module(rabbit_entente_peek).
 
--export([list/2, read/3, walk/2, cut/2]).
+-export([list/2, read/3, received/2, walk/2, oldest/1, cut/2]).
 
 -export_type([entry/0]).
 
@@ -43,6 +43,15 @@ walk(Most, State) ->
     Delayed = take(Most - length(Ready), fun delayed/1, gb_trees:iterator(element(2, element(?DELAYED, State)))),
     [entry(ready, Message) || Message <- Ready] ++ [entry(Due, Message) || {Due, Message} <- Delayed].
 
+%% Returns the place of the oldest ready message. Called inside the queue's process.
+-spec oldest(rabbit_fifo:state()) -> ra:index() | none.
+oldest(State) ->
+    case walk(1, State) of
+        %% Numbers sort before the `undefined' of a queue that has only returned messages.
+        [{ready, Next, _}] -> min(Next, rabbit_fifo_pq:get_lowest_index(element(?MESSAGES, State)));
+        _ -> none
+    end.
+
 take(0, _, _) -> [];
 take(Most, Next, From) ->
     case Next(From) of
@@ -74,6 +83,16 @@ read({_, Node} = Leader, Entries, Bytes) when Node =:= node() ->
     [message(Entry, Message, Bytes) || {_, Index, _} = Entry <- Entries, #{Index := Logged} <- [Found], Message <- logged(Logged)];
 %% Files of the log can be read on their node alone.
 read({_, Node} = Leader, Entries, Bytes) -> erpc:call(Node, ?MODULE, read, [Leader, Entries, Bytes], 2 * ?TIMEOUT).
+
+%% Returns when the broker received the message at a place in the log of a member on this node; null if the message is gone.
+-spec received(ra:server_id(), ra:index()) -> non_neg_integer() | null.
+received(Member, Index) ->
+    try
+        {ok, {#{Index := Logged}, _}} = ra_server_proc:read_entries(Member, [Index], undefined, ?TIMEOUT),
+        or_null(mc:get_annotation(rts, hd(logged(Logged))))
+    catch
+        _:_ -> null
+    end.
 
 logged({_Index, _Term, Command}) -> logged(Command);
 logged({'$usr', _, Command, _}) -> logged(Command);

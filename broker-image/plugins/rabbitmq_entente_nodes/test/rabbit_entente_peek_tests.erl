@@ -3,6 +3,8 @@
 
 -include("../../check.hrl").
 
+-export([queue/1, message/1, next/3]).
+
 -define(CONSUMER, {<<"c">>, self()}).
 
 order_test_() ->
@@ -30,9 +32,9 @@ cut_test_() ->
 
 queue(More) -> rabbit_fifo:init(More#{name => q, queue_resource => rabbit_misc:r(<<"/">>, queue, <<"q">>)}).
 
-enqueue({Index, Priority}, Queue) ->
-    Message = mc:init(mc_amqp, encoded([{'v1_0.data', <<"x">>}]), #{x => <<>>, rk => [<<"q">>], p => Priority}),
-    next(Index, rabbit_fifo:make_enqueue(undefined, undefined, mc:prepare(store, Message)), Queue).
+enqueue({Index, Priority}, Queue) -> next(Index, rabbit_fifo:make_enqueue(undefined, undefined, message(Priority)), Queue).
+
+message(Priority) -> mc:prepare(store, mc:init(mc_amqp, encoded([{'v1_0.data', <<"x">>}]), #{x => <<>>, rk => [<<"q">>], p => Priority})).
 
 taken(Index, Queue) -> next(Index, rabbit_fifo:make_checkout(?CONSUMER, {dequeue, unsettled}, #{}), Queue).
 
