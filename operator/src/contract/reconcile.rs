@@ -14,7 +14,7 @@ use jiff::SignedDuration;
 use kube::ResourceExt;
 use kube::runtime::controller::Action;
 
-use super::{ContractContext, assurances, checks, notices, refused_clients, usage};
+use super::{ContractContext, assurances, checks, delete, notices, refused_clients, usage};
 use crate::controller::status;
 use crate::topology::reconcile::{self as topology, Error, OUTAGE_REQUEUE};
 
@@ -26,8 +26,10 @@ const FIRST_PROBES: SignedDuration = SignedDuration::from_secs(3);
 /// Moves the versions to their next states, then brings the broker in line with the states.
 pub async fn reconcile(contract: &ServiceContract, ctx: &ContractContext) -> Result<Action, Error> {
     let contract = ctx.topology.last_statuses.with_last_status(contract);
-    let is_idle = contract.metadata.deletion_timestamp.is_some() || is_paused(&contract);
-    let Some(rules) = validate::validate(&contract).ok().filter(|_| !is_idle) else {
+    if contract.metadata.deletion_timestamp.is_some() {
+        return Box::pin(delete::reconcile(&contract, ctx)).await;
+    }
+    let Some(rules) = validate::validate(&contract).ok().filter(|_| !is_paused(&contract)) else {
         return topology::reconcile(&contract, &ctx.topology).await;
     };
     let next_move = advance_versions(&contract, ctx, rules).await?;

@@ -5,6 +5,7 @@ use entente_amqp::{Outcome, Outgoing, address};
 use entente_crds::{Client, ServiceContract, Subscription};
 use entente_e2e::amqp::{drain, send_to};
 use entente_e2e::object::{Objects, condition, is_ready, status};
+use entente_e2e::operator::metrics_of_the_leader;
 use entente_e2e::test_context::{TestContext, with_test_context};
 use entente_e2e::wait::{seconds, wait_until};
 use jiff::{SignedDuration, Timestamp};
@@ -319,6 +320,27 @@ async fn a_version_in_use_is_retired_with_a_reason_after_its_notice() -> Result<
             Ok(events.iter().any(|event| event.message.as_deref().is_some_and(reason)))
         };
         wait_until("an Event has the reason", seconds(20), told).await.map(drop)
+    })
+    .await
+}
+
+#[tokio::test]
+async fn a_deleted_contract_waits_for_its_senders_and_leaves_no_metric() -> Result<()> {
+    with_test_context("contract-deleted", async |context| {
+        contracts(context).create_ready(NAME, spec(&two_versions())).await?;
+        let access = json!({"name": "orders", "contractRef": reference("v2"), "verbs": ["Send"]});
+        clients(context).create_ready("shop", json!({"access": [access]})).await?;
+        change(context, "v1", &deprecated(SignedDuration::from_hours(1))).await?;
+        let metric = format!("entente_contract_days_to_sunset{{namespace=\"{}\"", context.namespace);
+        let has_metric = async || Ok(metrics_of_the_leader(&context.cluster).await?.contains(&metric));
+        wait_until("the end of v1 is in the metrics", seconds(30), has_metric).await?;
+        contracts(context).patch(NAME, json!({"metadata": {"annotations": {"entente.dev/delete-in-use": "a test"}}})).await?;
+        contracts(context).delete(NAME).await?;
+        let waits = |contract: &ServiceContract| condition(contract, "Ready").is_some_and(|ready| ready["reason"] == "InUse");
+        contracts(context).wait_state(NAME, "waits for the Client", seconds(30), waits).await?;
+        clients(context).delete("shop").await?;
+        contracts(context).wait_deleted(NAME, seconds(60)).await?;
+        wait_until("no alert can name the contract", seconds(30), async || Ok(!has_metric().await?)).await.map(drop)
     })
     .await
 }
