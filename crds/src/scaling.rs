@@ -16,7 +16,9 @@ use crate::text::DurationText;
     validation = Rule::new("self.minReplicas <= self.maxReplicas")
         .message("minReplicas must not exceed maxReplicas"),
     validation = Rule::new("has(self.messagesPerReplica) || has(self.drainWithin) || has(self.maxAge)")
-        .message("name at least one objective: messagesPerReplica, drainWithin or maxAge")
+        .message("name at least one objective: messagesPerReplica, drainWithin or maxAge"),
+    validation = Rule::new("!has(self.serviceTime) || !has(self.serviceRate)")
+        .message("serviceTime and serviceRate say the same: remove one of them")
 )]
 pub struct Scaling {
     /// The workload to scale: any kind with a `/scale` subresource, in the same namespace.
@@ -47,10 +49,13 @@ pub struct Scaling {
     /// How long the queue must be empty and idle before the target is scaled to zero. Default `120s`.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub idle_after: Option<DurationText>,
-    /// Messages per second one replica serves. `maxAge` and `drainWithin` need it: RabbitMQ 4.3 has no counters to learn it from.
+    /// Messages per second one replica serves, until that is measured. It cannot be measured for a Classic queue.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     #[schemars(range(min = 1, max = 1_000_000))]
     pub service_rate: Option<i64>,
+    /// How long one replica takes for a message, such as `5s`: another way to write `serviceRate`.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub service_time: Option<DurationText>,
     /// Limits on how fast replicas change.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub behavior: Option<Behavior>,

@@ -42,9 +42,13 @@ pub async fn writes_since(cluster: &Cluster, mark: &Mark) -> Result<Writes> {
     Ok(found)
 }
 
-/// Returns all requests since `mark`, without health checks.
+/// Returns all requests since `mark`, without health checks and reads of depths: each node gets both at a fixed pace.
 pub async fn requests_since(cluster: &Cluster, mark: &Mark) -> Result<Vec<String>> {
-    Ok(since(cluster, mark).await?.into_iter().filter(|line| !is_health_check(line)).collect())
+    Ok(since(cluster, mark)
+        .await?
+        .into_iter()
+        .filter(|line| !is_health_check(line) && !request(line).starts_with("GET /api/entente/depths"))
+        .collect())
 }
 
 /// Counts equal requests.

@@ -22,7 +22,7 @@
 //! | [`relay`] | Relays connections to a Broker, for `kubectl entente` in other namespaces |
 //! | [`foreground`] | Holds background work back while users wait |
 //! | [`certificates`], [`random_text`] | Certificates and random texts for Secrets |
-//! | [`metrics`], [`telemetry`] | Prometheus metrics; logs and traces |
+//! | [`metrics`], [`resource_metrics`], [`traffic_metrics`], [`telemetry`] | Prometheus metrics; logs and traces |
 
 pub mod autoscaler;
 pub mod broker;
@@ -45,3 +45,4 @@ pub mod server;
 pub mod settings;
 pub mod telemetry;
 pub mod topology;
+pub mod traffic_metrics;

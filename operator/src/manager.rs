@@ -50,6 +50,7 @@ use crate::server::admission::CertificateIssuer;
 use crate::server::{admission, keda};
 use crate::settings::RunSettings;
 use crate::topology::{Context, TopologyController};
+use crate::traffic_metrics;
 
 /// Runs the controllers until the operator stops. Reconciles that are in progress then are finished.
 pub async fn run(
@@ -247,24 +248,28 @@ impl Manager {
     /// Adds the objects of every kind to the metrics.
     fn export_metrics_of_objects(&self) {
         fn conditions<K: StatusResource>(object: &K) -> StatusView<'_> {
-            StatusView { conditions: object.last_status().map_or(&[], K::conditions), backlog: None }
+            StatusView { conditions: object.last_status().map_or(&[], K::conditions), ..StatusView::default() }
         }
         let (metrics, watches) = (&self.shared.metrics.resources, &self.watches);
         metrics.add("Broker", watches.brokers.objects.clone(), |broker| StatusView {
             conditions: broker.status.as_ref().map_or(&[], |status| &status.conditions),
-            backlog: None,
+            ..StatusView::default()
         });
         metrics.add(Queue::KIND, watches.queues.objects.clone(), |queue| StatusView {
             backlog: queue.status.as_ref().and_then(|status| status.backlog.as_ref()),
+            replicas: queue.status.as_ref().and_then(|status| Some(status.scaling.as_ref()?.desired_replicas)),
             ..conditions(queue)
         });
         metrics.add(Subscription::KIND, watches.subscriptions.objects.clone(), |subscription| StatusView {
             backlog: subscription.status.as_ref().and_then(|status| status.backlog.as_ref()),
+            replicas: subscription.status.as_ref().and_then(|status| Some(status.scaling.as_ref()?.desired_replicas)),
             ..conditions(subscription)
         });
         metrics.add(Topic::KIND, watches.topics.objects.clone(), conditions);
         metrics.add(BrokerClient::KIND, watches.clients.objects.clone(), conditions);
         metrics.add(ServiceContract::KIND, watches.contracts.objects.clone(), conditions);
+        let (queues, subscriptions) = (watches.queues.objects.clone(), watches.subscriptions.objects.clone());
+        tokio::spawn(traffic_metrics::run(Arc::clone(&self.shared), queues, subscriptions, self.settings.cluster_domain.clone()));
     }
 
     /// Starts the autoscaler, and the external scaler for KEDA, which reads the same queue depths.

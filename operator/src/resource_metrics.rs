@@ -1,19 +1,22 @@
 //! Metrics of single objects: their conditions, and the messages and consumers of Queues and Subscriptions.
 //!
-//! The values are read from the status of the objects at each scrape. Only the leader has them.
+//! The values are read from the status of the objects at each scrape; the traffic is recorded as it is read. Only the leader has them.
 
 use std::cmp::Reverse;
+use std::collections::HashMap;
 use std::fmt::{self, Debug};
 use std::sync::{Arc, Mutex, PoisonError};
 
+use entente_broker::queue_metrics::{QueueMetrics, Traffic};
 use entente_core::conditions::is_true;
 use entente_crds::condition::types;
 use entente_crds::queue::Backlog;
+use jiff::Timestamp;
 use k8s_openapi::apimachinery::pkg::apis::meta::v1::Condition;
 use kube::runtime::reflector::{Lookup, Store};
 use kube::{Resource, ResourceExt};
 use prometheus_client::collector::Collector;
-use prometheus_client::encoding::DescriptorEncoder;
+use prometheus_client::encoding::{DescriptorEncoder, NoLabelSet};
 use prometheus_client::metrics::MetricType;
 
 /// Maximum number of objects of one kind that have metrics. Those that need attention come first.
@@ -24,6 +27,8 @@ const MAX_OBJECTS: usize = 1_000;
 pub struct StatusView<'a> {
     pub conditions: &'a [Condition],
     pub backlog: Option<&'a Backlog>,
+    /// The replicas that the autoscaler wants.
+    pub replicas: Option<i32>,
 }
 
 impl StatusView<'_> {
@@ -36,11 +41,23 @@ impl StatusView<'_> {
 
 struct ObservedObject {
     kind: &'static str,
+    uid: String,
     namespace: String,
     name: String,
     /// Type and reason of each condition, and whether the condition is `True`.
     conditions: Vec<(String, String, bool)>,
     backlog: Option<Backlog>,
+    replicas: Option<i32>,
+}
+
+/// The traffic of one object.
+#[derive(Clone, Copy, Default)]
+struct ObservedTraffic {
+    /// The broker's counts at the last read that had them. They begin at zero with each new leader of a queue.
+    last: Option<Traffic>,
+    /// The sum of all increases.
+    total: Traffic,
+    age: Option<i64>,
 }
 
 impl ObservedObject {
@@ -64,6 +81,8 @@ type Source = Box<dyn Fn() -> ObservedKind + Send + Sync>;
 #[derive(Clone, Default)]
 pub struct ResourceMetrics {
     sources: Arc<Mutex<Vec<Source>>>,
+    /// By the UID of the object.
+    traffic: Arc<Mutex<HashMap<String, ObservedTraffic>>>,
 }
 
 impl Debug for ResourceMetrics {
@@ -89,16 +108,31 @@ impl ResourceMetrics {
         };
         self.sources.lock().unwrap_or_else(PoisonError::into_inner).push(Box::new(source));
     }
+
+    /// Records what was read of each object, by its UID, and forgets all other objects.
+    pub fn record_traffic(&self, readings: Vec<(String, Option<QueueMetrics>)>, now: Timestamp) {
+        let mut traffic = self.traffic.lock().unwrap_or_else(PoisonError::into_inner);
+        let before = std::mem::take(&mut *traffic);
+        for (uid, metrics) in readings {
+            let ObservedTraffic { last, total, age: _ } = before.get(&uid).copied().unwrap_or_default();
+            let counted = metrics.and_then(|metrics| metrics.traffic);
+            let increase = counted.and_then(|counted| counted.since(last.unwrap_or_default())).unwrap_or_default();
+            let age = metrics.and_then(|metrics| metrics.age(now));
+            traffic.insert(uid, ObservedTraffic { last: counted.or(last), total: total.plus(increase), age });
+        }
+    }
 }
 
 fn observe<K: Resource<DynamicType = ()>>(kind: &'static str, object: &K, status: StatusView<'_>) -> ObservedObject {
     let condition = |condition: &Condition| (condition.type_.clone(), condition.reason.clone(), condition.status == "True");
     ObservedObject {
         kind,
+        uid: ResourceExt::uid(object).unwrap_or_default(),
         namespace: ResourceExt::namespace(object).unwrap_or_default(),
         name: object.name_any(),
         conditions: status.conditions.iter().map(condition).collect(),
         backlog: status.backlog.cloned(),
+        replicas: status.replicas,
     }
 }
 
@@ -127,8 +161,32 @@ impl Collector for ResourceMetrics {
         });
         encode_gauge(&mut encoder, "queue_messages", "Messages of a Queue or Subscription by state", messages)?;
         let consumers = backlogs().map(|(object, backlog)| (object.labels(&[]), backlog.consumers));
-        encode_gauge(&mut encoder, "queue_consumers", "Consumers of a Queue or Subscription", consumers)
+        encode_gauge(&mut encoder, "queue_consumers", "Consumers of a Queue or Subscription", consumers)?;
+        let replicas = objects().filter_map(|object| Some((object.labels(&[]), i64::from(object.replicas?))));
+        encode_gauge(&mut encoder, "queue_desired_replicas", "Replicas that the autoscaler wants", replicas)?;
+        let traffic = self.traffic.lock().unwrap_or_else(PoisonError::into_inner);
+        let read = || objects().filter_map(|object| Some((object.labels(&[]), *traffic.get(&object.uid)?)));
+        let ages = read().filter_map(|(labels, traffic)| Some((labels, traffic.age?)));
+        encode_gauge(&mut encoder, "queue_oldest_message_age_seconds", "Age of the oldest ready message", ages)?;
+        let counted = || read().filter(|(_, traffic)| traffic.last.is_some());
+        let arrived = counted().map(|(labels, traffic)| (labels, traffic.total.arrived));
+        encode_counter(&mut encoder, "queue_arrived_messages", "Messages that arrived", arrived)?;
+        let settled = counted().map(|(labels, traffic)| (labels, traffic.total.settled));
+        encode_counter(&mut encoder, "queue_settled_messages", "Messages that consumers settled", settled)
     }
+}
+
+fn encode_counter<'a>(
+    encoder: &mut DescriptorEncoder<'_>,
+    name: &str,
+    help: &str,
+    series: impl Iterator<Item = (Vec<(&'a str, &'a str)>, u64)>,
+) -> fmt::Result {
+    let mut metric = encoder.encode_descriptor(name, help, None, MetricType::Counter)?;
+    for (labels, value) in series {
+        metric.encode_family(&labels)?.encode_counter::<NoLabelSet, _, u64>(&value, None)?;
+    }
+    Ok(())
 }
 
 fn encode_gauge<'a>(
@@ -178,6 +236,7 @@ mod tests {
                 StatusView {
                     conditions: status.map_or(&[], |status| &status.conditions),
                     backlog: status.and_then(|status| status.backlog.as_ref()),
+                    replicas: Some(2),
                 }
             });
         }
@@ -185,6 +244,12 @@ mod tests {
         /// Adds a Queue that has each metric.
         pub fn add_one_queue(&self) {
             self.add_queues(vec![queue("orders", "True", 0)]);
+            self.record_arrived(Some(0));
+        }
+
+        fn record_arrived(&self, arrived: Option<u64>) {
+            let metrics = |arrived| QueueMetrics { traffic: Some(Traffic { arrived, settled: 0 }), ..QueueMetrics::default() };
+            self.record_traffic(vec![(String::new(), arrived.map(metrics))], Timestamp::UNIX_EPOCH);
         }
     }
 
@@ -208,6 +273,17 @@ mod tests {
         ] {
             assert!(text.lines().any(|there| there == line), "{line} is not in\n{text}");
         }
+    }
+
+    #[test]
+    fn traffic_only_grows_across_failed_reads_and_new_leaders() {
+        let metrics = Metrics::default();
+        metrics.resources.add_one_queue();
+        for arrived in [Some(10), None, Some(12), Some(1), Some(4)] {
+            metrics.resources.record_arrived(arrived);
+        }
+        let line = r#"entente_queue_arrived_messages_total{kind="Queue",resource_namespace="shop",name="orders"} 15"#;
+        assert!(metrics.text().lines().any(|there| there == line), "{}", metrics.text());
     }
 
     #[test]

@@ -33,10 +33,13 @@ fn exposed(source: &str) -> BTreeSet<String> {
     all.collect()
 }
 
-/// The gauges of single objects, which have no fields of their own.
+/// The metrics of single objects, which have no fields of their own.
 fn exposed_of_objects(source: &str) -> BTreeSet<String> {
-    let encoded = Regex::new(r#"encode_gauge\(&mut encoder, "([a-z_]+)""#).unwrap();
-    encoded.captures_iter(source).map(|found| format!("entente_{}", &found[1])).collect()
+    let encoded = Regex::new(r#"encode_(gauge|counter)\(&mut encoder, "([a-z_]+)""#).unwrap();
+    encoded
+        .captures_iter(source)
+        .map(|found| format!("entente_{}{}", &found[2], if &found[1] == "counter" { "_total" } else { "" }))
+        .collect()
 }
 
 fn asked(value: &Value, found: &mut Vec<String>) {
@@ -56,7 +59,7 @@ fn every_figure_of_the_dashboard_is_one_of_the_operators() {
     let mut exposed = exposed(&source);
     assert_eq!(exposed.len(), source.matches("registry.register(").count() + 2 * source.matches("Histogram::new(").count());
     let of_objects = exposed_of_objects(&read("src/resource_metrics.rs"));
-    assert_eq!(of_objects.len(), 4, "{of_objects:?}");
+    assert_eq!(of_objects.len(), 8, "{of_objects:?}");
     exposed.extend(of_objects);
     let dashboard: Value = serde_json::from_str(&read("../charts/entente/dashboards/entente.json")).unwrap();
     let mut queries = Vec::new();

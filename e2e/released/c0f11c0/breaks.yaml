@@ -11,3 +11,7 @@
   why: It judges a field that did not exist.
 - what: "queues.entente.dev v1alpha1: spec has the new rule has(self.queueName) == has(oldSelf.queueName)"
   why: The same.
+- what: "queues.entente.dev v1alpha1: spec.scaling has the new rule !has(self.serviceTime)"
+  why: The same.
+- what: "subscriptions.entente.dev v1alpha1: spec.scaling has the new rule !has(self.serviceTime)"
+  why: The same.

@@ -3,6 +3,7 @@
 pub mod admin;
 pub mod events;
 pub mod nodes;
+pub mod queue_metrics;
 pub mod rabbitmq;
 pub mod replay;
 pub mod users;

@@ -4,11 +4,9 @@ use std::collections::{BTreeMap, BTreeSet, HashMap};
 use std::sync::Arc;
 use std::time::{Duration, Instant};
 
-use entente_broker::rabbitmq::{NodeMetrics, QueueMetrics, QueueName};
+use entente_broker::queue_metrics::{QueueMetrics, QueueName};
 use entente_core::autoscaler::{QueueCounts, Reading};
-use entente_core::broker::names;
 use entente_crds::Broker;
-use futures::future::join_all;
 use kube::ResourceExt;
 use tokio::sync::watch;
 use tokio::task::JoinSet;
@@ -16,14 +14,12 @@ use tokio::time::sleep;
 
 use super::DepthsReceiver;
 use crate::controller::context::SharedContext;
+use crate::rabbitmq::queue_depths::DepthClients;
 
-/// Time between two reads. A leader updates its depth once a second; more frequent reads find an update sooner. The
-/// broker itself announces the first message in a queue without consumers.
+/// Time between two reads. The broker itself announces the first message in a queue without consumers.
 const INTERVAL: Duration = Duration::from_millis(500);
 /// With thousands of queues, a read takes long. Pauses between the reads limit them to one fifth of the time.
 const READ_TIME_DIVISOR: u32 = 5;
-/// Time limit for the answer of a node.
-const TIMEOUT: Duration = Duration::from_millis(1_500);
 /// Age at which depths are too old to decide on.
 pub const MAX_AGE: Duration = Duration::from_secs(5);
 
@@ -69,9 +65,9 @@ impl Depths {
 }
 
 fn queue_counts(gauge: QueueMetrics) -> QueueCounts {
-    let QueueMetrics { ready, unacknowledged, consumers } = gauge;
-    // RabbitMQ does not count AMQP 1.0 messages for a single queue, so the totals are unknown.
-    QueueCounts { ready, unacknowledged, consumers, ..QueueCounts::default() }
+    let QueueMetrics { ready, unacknowledged, consumers, traffic, oldest: _ } = gauge;
+    let (published_total, acknowledged_total) = traffic.map(|traffic| (traffic.arrived, traffic.settled)).unzip();
+    QueueCounts { ready, unacknowledged, consumers, published_total, acknowledged_total, ..QueueCounts::default() }
 }
 
 /// Reads the depths of several Brokers, with one task for each Broker.
@@ -140,27 +136,15 @@ async fn read_depths(
     sender: watch::Sender<Arc<Depths>>,
 ) {
     let uid = broker.uid().unwrap_or_default();
-    let mut nodes: Vec<NodeMetrics> = Vec::new();
+    let mut clients = DepthClients::default();
     loop {
         let begin = Instant::now();
         let declared = shared.brokers.get(&kube::runtime::reflector::ObjectRef::from_obj(broker.as_ref()));
         if let Some(declared) = declared.filter(|declared| declared.uid().as_ref() == Some(&uid)) {
-            update_clients(&shared, &declared, &cluster_domain, &mut nodes).await;
+            clients.update(&shared.connections, &declared, &cluster_domain).await;
             let virtual_hosts = virtual_hosts.borrow().clone();
-            let answers = join_all(nodes.iter().map(|node| node.read(&virtual_hosts))).await;
-            let any = answers.iter().any(Result::is_ok);
-            let gauges = answers.into_iter().flatten().fold(BTreeMap::new(), |mut all, of_node| {
-                // For a moment, two nodes may both report as the leader of a queue. The higher depth wins, so that a
-                // wrong depth lowers nothing.
-                for (name, gauge) in of_node {
-                    let current: &mut QueueMetrics = all.entry(name).or_default();
-                    if (gauge.ready, gauge.unacknowledged) >= (current.ready, current.unacknowledged) {
-                        *current = gauge;
-                    }
-                }
-                all
-            });
-            let depths = Depths { read_at: any.then_some(begin), gauges };
+            let gauges = clients.read(&virtual_hosts).await;
+            let depths = Depths { read_at: gauges.is_some().then_some(begin), gauges: gauges.unwrap_or_default() };
             if sender.send(Arc::new(depths)).is_err() {
                 return;
             }
@@ -169,7 +153,7 @@ async fn read_depths(
         tokio::select! {
             () = sleep(INTERVAL.saturating_sub(took).max(took * (READ_TIME_DIVISOR - 1))) => {}
             // Even then, reads take at most half of the time, however many queues get their first message.
-            () = first_message(&shared, &broker) => sleep(took).await,
+            () = first_message(&shared, &broker) => sleep((2 * took).saturating_sub(begin.elapsed())).await,
         }
     }
 }
@@ -179,25 +163,6 @@ async fn first_message(shared: &SharedContext, broker: &Broker) {
     match shared.connections.get(broker).await {
         Ok(connection) => connection.first_message.notified().await,
         Err(_) => std::future::pending().await,
-    }
-}
-
-/// Creates a client for each node, and again when the number of nodes changes.
-async fn update_clients(shared: &SharedContext, broker: &Broker, cluster_domain: &str, nodes: &mut Vec<NodeMetrics>) {
-    let declared = usize::try_from(broker.spec.replicas).unwrap_or_default();
-    if nodes.len() == declared || broker.spec.external.is_some() {
-        return;
-    }
-    let Some(endpoint) = shared.connections.endpoint(&broker.uid().unwrap_or_default()).await else { return };
-    let ca = endpoint.ca.as_deref().map(str::as_bytes);
-    let clients: Result<Vec<_>, _> = (0..broker.spec.replicas)
-        .map(|ordinal| NodeMetrics::new(&names::node_prometheus_url(broker, ordinal, cluster_domain), ca, TIMEOUT))
-        .collect();
-    match clients {
-        Ok(clients) => *nodes = clients,
-        Err(error) => {
-            tracing::warn!(%error, broker = broker.name_any(), "cannot create the clients that read the depths of this Broker's queues");
-        }
     }
 }
 

@@ -40,6 +40,18 @@ impl DepthsOnDemand {
         }
     }
 
+    /// Waits for the next read of a location's Broker. Waits for ever if nobody reads that Broker.
+    pub async fn next_read(&self, location: &Location) {
+        let receiver = self.lock().depths.get(&location.broker_uid).cloned();
+        if let Some(mut receiver) = receiver {
+            receiver.mark_unchanged();
+            if receiver.changed().await.is_ok() {
+                return;
+            }
+        }
+        std::future::pending::<()>().await;
+    }
+
     fn read_current(&self, location: &Location) -> Reading {
         let Location { broker_uid, virtual_host, queues, external: _ } = location;
         let mut inner = self.lock();

@@ -119,7 +119,7 @@ impl Scaler {
     async fn decide(&mut self, object: &ScaledObject) -> Result<Decision, ScaleError> {
         let (reading, read_at) = {
             let depths = self.depths.borrow_and_update();
-            (depths.reading(&object.virtual_host, &object.queues), depths.read_at)
+            (object.config.relevant(depths.reading(&object.virtual_host, &object.queues)), depths.read_at)
         };
         let mut observed = match self.observed.take().filter(|observed| !observed.is_old(self.state.is_quiet())) {
             Some(observed) => observed,

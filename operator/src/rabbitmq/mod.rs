@@ -27,6 +27,7 @@ pub mod observer;
 pub mod own_writes;
 pub mod pool;
 pub mod probe;
+pub mod queue_depths;
 pub mod queue_names;
 pub mod reads;
 pub mod replay;

@@ -17,10 +17,20 @@ async fn messages_without_a_consumer_are_in_the_metrics() -> Result<()> {
             format!(r#"entente_resource_condition{{{names},type="Ready",reason="Ready"}} 1"#),
             format!(r#"entente_queue_messages{{{names},state="ready"}} 3"#),
             format!("entente_queue_consumers{{{names}}} 0"),
+            format!("entente_queue_settled_messages_total{{{names}}} 0"),
         ] {
             let there = async || Ok(metrics_of_the_leader(&context.cluster).await?.lines().any(|found| found == line));
             wait_until(&format!("the metrics have {line}"), seconds(60), there).await?;
         }
+        let age = format!("entente_queue_oldest_message_age_seconds{{{names}}} ");
+        wait_until("the oldest message has an age", seconds(60), async || {
+            let text = metrics_of_the_leader(&context.cluster).await?;
+            Ok(text
+                .lines()
+                .find_map(|line| line.strip_prefix(&age)?.parse::<u32>().ok())
+                .is_some_and(|age| (1..300).contains(&age)))
+        })
+        .await?;
         Ok(())
     })
     .await

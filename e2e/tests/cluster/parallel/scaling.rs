@@ -47,6 +47,24 @@ async fn from_zero_on_the_first_message_and_back() -> Result<()> {
 }
 
 #[tokio::test]
+async fn the_rate_of_a_replica_is_measured_over_amqp_1_0() -> Result<()> {
+    with_test_context("scale-rate", async |context| {
+        // Without a rate, replicas would be doubled after five minutes at the earliest.
+        let consumers =
+            Consumers::begin(context, json!({"minReplicas": 1, "maxReplicas": 3, "maxAge": "10m"}), "500ms", 1).await?;
+        consumers.wait_ready(1).await?;
+        consumers.send(3_000).await?;
+        consumers.wait_replicas("more consumers for 25 minutes of work", seconds(90), |replicas| replicas == 3).await?;
+        let measured = async || Ok(consumers.scaling_status().await?["lastDecision"]["serviceRate"].as_str().map(str::to_owned));
+        let rate: f64 = wait_for("the status has the rate", seconds(30), measured).await?.0.parse()?;
+        println!("a consumer that takes 500 ms was measured at {rate}/s");
+        ensure!((0.1..=4.0).contains(&rate), "{rate}/s");
+        Ok(())
+    })
+    .await
+}
+
+#[tokio::test]
 async fn another_autoscaler_and_a_zero_by_hand_are_left_alone() -> Result<()> {
     with_test_context("hands-off", async |context| {
         let scaling = json!({"minReplicas": 0, "maxReplicas": 3, "messagesPerReplica": 5});

@@ -7,6 +7,7 @@ mod answers;
 mod consumers;
 mod dns_guard;
 mod http;
+mod node_metrics;
 mod node_probe;
 mod nodes;
 mod queue_depths;
@@ -34,7 +35,7 @@ use crate::admin::{AdminError, BrokerAdmin, Messages, Node, Overview, QueueState
 pub use http::{ConnectError, Endpoint};
 use http::{Http, path};
 pub use node_probe::NodeProbe;
-pub use queue_depths::{NodeMetrics, QueueMetrics, QueueName};
+pub use queue_depths::NodeDepths;
 
 /// Virtual host and exchange where RabbitMQ publishes its own events.
 const EVENT_VIRTUAL_HOST: &str = "/";

@@ -9,6 +9,7 @@ use jiff::Timestamp;
 
 use super::decision::HeldBack;
 use super::limits::{MAX_DURATION, MAX_REPLICAS, MAX_SCHEDULES};
+use super::sample::{QueueCounts, Reading};
 use super::schedule::Schedule;
 
 const DEFAULT_IDLE: i64 = 120_000;
@@ -80,6 +81,7 @@ impl Config {
             max_age,
             idle_after,
             service_rate,
+            service_time,
             behavior,
         } = scaling;
         let Behavior { scale_down_window, scale_down_percent_per_minute, scale_up_replicas_per_minute } =
@@ -100,6 +102,7 @@ impl Config {
         );
         refuse(messages_per_replica.is_some_and(|count| count < 1), "messagesPerReplica must be at least 1");
         refuse(service_rate.is_some_and(|rate| rate < 1), "serviceRate must be at least 1");
+        refuse(service_rate.is_some() && service_time.is_some(), "serviceTime and serviceRate say the same: remove one of them");
         refuse(
             scale_down_percent_per_minute.is_some_and(|percent| !(1..=100).contains(&percent)),
             "behavior.scaleDownPercentPerMinute must be 1 to 100",
@@ -111,6 +114,7 @@ impl Config {
         let second = 1000; // in milliseconds
         let drain_within = millis("drainWithin", drain_within.as_ref(), second, problems);
         let max_age = millis("maxAge", max_age.as_ref(), second, problems);
+        let service_time = millis("serviceTime", service_time.as_ref(), 1, problems);
         let idle_after = millis("idleAfter", idle_after.as_ref(), 0, problems);
         let down_window = millis("behavior.scaleDownWindow", scale_down_window.as_ref(), 0, problems);
         let schedules = parse_schedules(schedules, problems);
@@ -129,7 +133,7 @@ impl Config {
             drain_within,
             max_age,
             idle_after: idle_after.unwrap_or(DEFAULT_IDLE),
-            service_rate: service_rate.map(to_f64),
+            service_rate: service_rate.map(to_f64).or(service_time.map(|millis| to_f64(second) / to_f64(millis))),
             down_window: down_window.unwrap_or(DEFAULT_DOWN_WINDOW),
             down_percent_per_minute: match scale_down_percent_per_minute {
                 Some(percent) => u32::try_from(percent).ok()?,
@@ -137,6 +141,17 @@ impl Config {
             },
             up_per_minute: scale_up_replicas_per_minute.and_then(|count| u32::try_from(count).ok()),
         })
+    }
+
+    /// Returns what the objectives may use of a reading. `messagesPerReplica` alone follows the depth, so no throughput is
+    /// measured for it that could hold replicas back.
+    pub fn relevant(&self, reading: Reading) -> Reading {
+        match reading {
+            Reading::Observed(counts) if self.max_age.is_none() && self.drain_within.is_none() => {
+                Reading::Observed(QueueCounts { acknowledged_total: None, ..counts })
+            }
+            reading => reading,
+        }
     }
 
     /// Returns the schedule that is on now. If several are on, returns the one with the most replicas.
@@ -233,6 +248,12 @@ mod tests {
     }
 
     #[test]
+    fn a_slow_worker_is_described_by_its_time() {
+        let scaling = serde_json::from_value(json!({"targetRef": {"name": "w"}, "maxAge": "1m", "serviceTime": "5s"})).unwrap();
+        assert_eq!(Config::new(&scaling, Caps::default(), &mut Vec::new()).unwrap().service_rate, Some(0.2));
+    }
+
+    #[test]
     fn what_is_left_out_has_its_documented_default() {
         let config = checked(&json!({"messagesPerReplica": 5}), Caps::default()).unwrap();
         assert_eq!((config.min, config.max, config.cap), (0, 10, None));
@@ -249,6 +270,8 @@ mod tests {
             (json!({"maxAge": "1s", "minReplicas": 5, "maxReplicas": 2}), "must not exceed"),
             (json!({"messagesPerReplica": 0}), "messagesPerReplica must be"),
             (json!({"maxAge": "1s", "serviceRate": 0}), "serviceRate must be"),
+            (json!({"maxAge": "1s", "serviceTime": "0s"}), "serviceTime must be"),
+            (json!({"maxAge": "1s", "serviceTime": "5s", "serviceRate": 1}), "remove one of them"),
             (json!({"maxAge": "soon"}), "scaling.maxAge: \"soon\" is not a duration"),
             (json!({"maxAge": "0s"}), "maxAge must be at least 1000ms"),
             (json!({"drainWithin": "999ms"}), "drainWithin must be at least"),

@@ -15,6 +15,8 @@ const RETRY: i64 = 300_000;
 const LEAST_GAIN: f64 = 0.2;
 /// The downstream limit is over once the throughput grows by this factor without a step up.
 const RECOVERED: f64 = 1.25;
+/// Messages per second below which no step up is judged: with slow messages, the gain is chance.
+const LEAST_THROUGHPUT: f64 = 2.0;
 /// Number of steps up without gain after which replicas are no longer raised.
 const FAILURES: u8 = 2;
 
@@ -101,7 +103,7 @@ impl Downstream {
     /// Starts to observe a step up from `ready` replicas.
     pub fn raised(&mut self, ready: u32) {
         // Steps up before the new replicas are judged belong to the same trial.
-        if self.trial.is_none() && ready > 0 {
+        if self.trial.is_none() && ready > 0 && self.throughput.get() >= LEAST_THROUGHPUT {
             self.trial = Some(Trial { replicas: ready, throughput: self.throughput.get(), settled: None });
         }
     }
@@ -160,6 +162,16 @@ mod tests {
     #[test]
     fn two_steps_without_gain_stop_it() {
         assert!(saturated().0.is_saturated());
+    }
+
+    #[test]
+    fn messages_that_take_minutes_do_not_stop_it() {
+        let (mut downstream, mut now) = (Downstream::default(), 0);
+        for replicas in [2, 4, 8] {
+            downstream.raised(replicas / 2);
+            now = run(&mut downstream, now, 30, 0.0, replicas);
+        }
+        assert_eq!(downstream.limit(8), u32::MAX);
     }
 
     #[test]

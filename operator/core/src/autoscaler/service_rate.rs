@@ -12,6 +12,9 @@ const ENOUGH: f64 = 200.0;
 const CONFIGURED: f64 = 50.0;
 /// Time constant with which evidence beyond [`ENOUGH`] is forgotten, in seconds.
 const MEMORY: f64 = 60.0;
+/// Replicas have recovered if one interval has this many messages, and this many times more than the learned rate explains.
+const RECOVERED_MESSAGES: f64 = 20.0;
+const RECOVERED_FACTOR: f64 = 8.0;
 /// Assumed seconds of a start until a start was measured.
 const DEFAULT_START: f64 = 15.0;
 
@@ -94,13 +97,22 @@ impl Service {
             self.idling.push(acknowledged, ready * seconds, seconds);
             // Subtracts what chance may have added. Otherwise the highest of many reads would win.
             let sure = 1.0 - 3.0 / self.idling.acknowledged.max(9.0).sqrt();
+            // A lower bound corrects a rate and is no rate itself: by it, replicas that are mostly idle would all be needed.
             if let Some(rate) = self.idling.rate(ENOUGH).map(|rate| rate * sure)
-                && rate > self.rate(configured).unwrap_or(0.0)
+                && self.rate(configured).is_some_and(|known| rate > known)
             {
                 self.learned = rate;
                 // The new evidence begins with this rate.
                 self.saturated = Evidence::default();
             }
+        }
+    }
+
+    /// Forgets a rate that was learned while the replicas hung, for example on a database. They work off the backlog too soon for
+    /// new evidence to outweigh the old. `worked` is the most seconds that all replicas together can have worked.
+    pub fn notice_recovery(&mut self, acknowledged: f64, worked: f64) {
+        if self.learned > 0.0 && acknowledged >= RECOVERED_MESSAGES && acknowledged > RECOVERED_FACTOR * self.learned * worked {
+            (self.learned, self.saturated, self.idling) = (0.0, Evidence::default(), Evidence::default());
         }
     }
 
@@ -156,6 +168,29 @@ mod tests {
             service.learn(interval(4.0, true), Some(10.0));
         }
         assert!((service.rate(Some(10.0)).unwrap() - 1.0).abs() < 0.1);
+    }
+
+    #[test]
+    fn replicas_that_were_never_busy_have_no_rate() {
+        let mut service = Service::default();
+        for _ in 0..600 {
+            service.learn(interval(4.0, false), None);
+        }
+        assert_eq!(service.rate(None), None);
+    }
+
+    #[test]
+    fn a_rate_from_an_outage_is_forgotten_after_it() {
+        let mut service = Service::default();
+        service.learn(interval(200.0, true), None);
+        service.notice_recovery(400.0, 4.0);
+        assert_eq!(service.rate(None), Some(50.0));
+        for _ in 0..600 {
+            service.learn(interval(0.0, true), None);
+        }
+        assert!(service.rate(Some(50.0)).unwrap() < 1.0);
+        service.notice_recovery(200.0, 4.0);
+        assert_eq!(service.rate(Some(50.0)), Some(50.0));
     }
 
     #[test]

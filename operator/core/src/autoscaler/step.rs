@@ -204,6 +204,8 @@ fn observe_queue(config: &Config, state: &mut State, counts: &QueueCounts, targe
         }
         if let Some(acknowledged) = acknowledged {
             let acknowledged = number::of_count(acknowledged);
+            // However short the interval is, the broker's counts may be a second apart.
+            state.service.notice_recovery(acknowledged, f64::from(spec.max(1)) * seconds.max(1.0));
             let waiting = last.ready > 0 && counts.ready > 0;
             let steady = state.watched - state.steady >= STEADY;
             if ready_replicas > 0 && steady && !state.downstream.is_suspect(ready_replicas) {

@@ -229,6 +229,12 @@ pub fn node_prometheus_url(broker: &Broker, ordinal: i32, cluster_domain: &str) 
     format!("{}://{host}:{port}", http_scheme(broker))
 }
 
+/// Returns the URL of one node's HTTP API, without a path.
+pub fn node_management_url(broker: &Broker, ordinal: i32, cluster_domain: &str) -> String {
+    let (host, port) = (node_host(broker, ordinal, cluster_domain), management_port(broker));
+    format!("{}://{host}:{port}", http_scheme(broker))
+}
+
 fn http_scheme(broker: &Broker) -> &'static str {
     if uses_tls(broker) { "https" } else { "http" }
 }

@@ -27,6 +27,11 @@ pub enum NoDepth {
 pub trait DepthSource: Send + Sync + 'static {
     /// Returns the depth for a trigger. Waits up to `timeout` for an unknown depth.
     async fn read(&self, trigger: &Trigger, timeout: Duration) -> Result<Reading, NoDepth>;
+
+    /// Waits until the depth may have changed. Callers check after a while in any case.
+    async fn changed(&self, _trigger: &Trigger) {
+        std::future::pending::<()>().await;
+    }
 }
 
 /// Returns the depths that the leader reads from the brokers.
@@ -57,5 +62,12 @@ impl DepthSource for DepthReader {
             return Err(NoDepth::External);
         }
         Ok(self.depths_on_demand.read(&location, timeout).await)
+    }
+
+    async fn changed(&self, trigger: &Trigger) {
+        match self.location(trigger) {
+            Some(location) => self.depths_on_demand.next_read(&location).await,
+            None => std::future::pending().await,
+        }
     }
 }

@@ -44,7 +44,7 @@ const KEEPALIVE_INTERVAL: Duration = Duration::from_mins(1);
 /// Time limit of waiting for an unknown depth. The first request for a queue starts its reads, so the depth is known
 /// after one or two reads.
 const READ_TIMEOUT: Duration = Duration::from_secs(3);
-/// Time between two checks of a stream. Depths are read twice a second.
+/// Longest time between two checks of a stream. Each read of the depths causes a check too.
 const STREAM_INTERVAL: Duration = Duration::from_millis(250);
 /// Time after which a stream reports again that there are messages. KEDA may have failed to act on the first report.
 const REPEAT_INTERVAL: Duration = Duration::from_secs(30);
@@ -170,6 +170,7 @@ impl ExternalScaler {
                 }
                 tokio::select! {
                     () = stopped(scaler.halted.clone()) => return None,
+                    () = scaler.depths.changed(&trigger) => {}
                     () = tokio::time::sleep(STREAM_INTERVAL) => {}
                 }
             }
