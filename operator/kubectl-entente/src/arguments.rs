@@ -15,6 +15,7 @@ use crate::report::Report;
 use crate::retry_now::RetryNow;
 use crate::send::Send;
 use crate::status::Status;
+use crate::top::Top;
 
 /// Shows what needs attention in Entente, and checks contracts and filters.
 #[derive(Debug, Parser)]
@@ -34,6 +35,8 @@ pub struct Arguments {
 pub enum Command {
     /// Shows a namespace or a Broker on one screen, worst first, with what to do.
     Status(Status),
+    /// Shows depth, rates, age and replicas of the queues of a namespace, live.
+    Top(Top),
     /// Lists the messages of a queue, or its dead letters and why they died. Takes nothing.
     Messages(Messages),
     /// Sends dead letters back to the queue where they died.

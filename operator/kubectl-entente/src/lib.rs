@@ -28,6 +28,7 @@ mod retry_now;
 mod send;
 mod status;
 mod text;
+mod top;
 
 use std::process::ExitCode;
 
@@ -57,6 +58,7 @@ pub fn main() -> ExitCode {
     }
     let outcome = match Arguments::parse().command {
         Command::Status(arguments) => run(status::status(&arguments)),
+        Command::Top(arguments) => run(top::top(&arguments)),
         Command::Messages(arguments) => run(messages::messages(&arguments)),
         Command::Redrive(arguments) => run(redrive::redrive(&arguments)),
         Command::RetryNow(arguments) => run(retry_now::retry_now(&arguments)),

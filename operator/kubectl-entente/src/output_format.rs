@@ -10,3 +10,13 @@ pub enum Output {
     /// For programs.
     Json,
 }
+
+impl Output {
+    /// Returns a short result in this format.
+    pub fn choose(self, human: String, json: &serde_json::Value) -> String {
+        match self {
+            Self::Human => human,
+            Self::Json => format!("{json:#}"),
+        }
+    }
+}

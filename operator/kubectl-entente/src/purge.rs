@@ -1,10 +1,11 @@
 //! The command `purge`: deletes all messages of a queue.
 
-use std::io::{IsTerminal, Write as _, stdin, stdout};
+use std::io::{IsTerminal, Write as _, stderr, stdin};
 
 use anyhow::{Result, bail};
 use clap::Args;
 use entente_crds::grant::Verb;
+use serde_json::json;
 
 use crate::Outcome;
 use crate::access::{Access, AccessArguments};
@@ -12,6 +13,7 @@ use crate::changes::Author;
 use crate::cluster::ClusterArguments;
 use crate::messages::look::Look;
 use crate::output::print;
+use crate::output_format::Output;
 use crate::queue_name::QueueArguments;
 
 const HELP: &str = "\
@@ -32,6 +34,9 @@ pub struct Purge {
     /// Do not ask.
     #[arg(short, long)]
     pub yes: bool,
+    /// The output format.
+    #[arg(short, long, value_enum, default_value = "human")]
+    pub output: Output,
     #[command(flatten)]
     pub access: AccessArguments,
     #[command(flatten)]
@@ -44,24 +49,30 @@ pub async fn purge(arguments: &Purge) -> Result<Outcome> {
     let queues = found.select(arguments.dead)?;
     let names = queues.join(", ");
     let what = if arguments.dead { "dead letters" } else { "messages" };
-    if !arguments.yes && !confirm(&format!("Delete all {what} in {names} ({}) for good?", found.namespace))? {
-        return Ok(print("nothing was deleted", Outcome::No));
-    }
     let author = Author::identify(&cluster, &found.reference).await?;
     let access = Access::open(&cluster, &found, &arguments.access, &[Verb::Receive]).await?;
     let purged = async {
-        author.record("Purge", &format!("deletes all {what} in {names}")).await?;
         let port = access.look().await?;
         let look = Look::new(&access, port.address)?;
+        if !arguments.yes {
+            let depths = look.depths(&access.credentials, &found.virtual_host, &queues).await?;
+            let ready: u64 = depths.iter().map(|(_, metrics)| metrics.ready).sum();
+            let ready = if depths.len() == queues.len() { ready.to_string() } else { "An unknown number".to_owned() };
+            if !confirm(&format!("Delete all {what} in {names} ({}) for good? {ready} are ready there now.", found.namespace))? {
+                return Ok(None);
+            }
+        }
+        author.record("Purge", &format!("deletes all {what} in {names}")).await?;
         let mut count = 0;
         for queue in &queues {
             count += look.purge(queue).await?;
         }
-        Ok::<_, anyhow::Error>(count)
+        Ok::<_, anyhow::Error>(Some(count))
     };
     let purged = purged.await;
     access.close().await;
-    Ok(print(&format!("{} {what} deleted", purged?), Outcome::Yes))
+    let (purged, outcome) = purged?.map_or((0, Outcome::No), |count| (count, Outcome::Yes));
+    Ok(print(&arguments.output.choose(format!("{purged} {what} deleted"), &json!({"purged": purged})), outcome))
 }
 
 /// Asks a person, and accepts only `yes`.
@@ -69,8 +80,7 @@ fn confirm(question: &str) -> Result<bool> {
     if !stdin().is_terminal() {
         bail!("{question} Nobody can be asked; add --yes");
     }
-    write!(stdout(), "{question} Type yes: ")?;
-    stdout().flush()?;
+    write!(stderr(), "{question} Type yes: ")?;
     let mut answer = String::new();
     stdin().read_line(&mut answer)?;
     Ok(answer.trim() == "yes")

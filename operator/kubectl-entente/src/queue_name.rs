@@ -47,6 +47,8 @@ pub struct FoundQueue {
     pub dead_letter_queue: Option<String>,
     /// The address to send to.
     pub send_address: Option<String>,
+    /// The address that tenants send to, if it is another one.
+    pub tenant_address: Option<String>,
     pub reference: ObjectReference,
 }
 
@@ -65,30 +67,9 @@ impl QueueArguments {
         let (kind, name) = self.parse()?;
         let (client, namespace) = (cluster.client.clone(), cluster.namespace.as_str());
         match kind {
-            Kind::Queue => {
-                let queue = get::<Queue>(&Api::namespaced(client, namespace), "Queue", name).await?;
-                let status = queue.status.clone().unwrap_or_default();
-                let parts = status.partitions.into_iter().map(|part| part.address);
-                let status = Status {
-                    broker: status.broker,
-                    virtual_host: status.virtual_host,
-                    send_address: status.send_address.or_else(|| status.address.clone()),
-                    addresses: status.address.into_iter().chain(parts).collect(),
-                    dead_letter_address: status.dead_letter_address,
-                };
-                found(kind, namespace, name, status, queue.object_ref(&()))
-            }
+            Kind::Queue => FoundQueue::of_queue(&get(&Api::namespaced(client, namespace), "Queue", name).await?),
             Kind::Subscription => {
-                let subscription = get::<Subscription>(&Api::namespaced(client, namespace), "Subscription", name).await?;
-                let status = subscription.status.clone().unwrap_or_default();
-                let status = Status {
-                    broker: status.broker,
-                    virtual_host: status.virtual_host,
-                    send_address: status.address.clone(),
-                    addresses: status.address.into_iter().collect(),
-                    dead_letter_address: status.dead_letter_address,
-                };
-                found(kind, namespace, name, status, subscription.object_ref(&()))
+                FoundQueue::of_subscription(&get(&Api::namespaced(client, namespace), "Subscription", name).await?)
             }
             Kind::Topic => {
                 let topic = get::<Topic>(&Api::namespaced(client, namespace), "Topic", name).await?;
@@ -100,7 +81,7 @@ impl QueueArguments {
                     addresses: status.dead_letter_address.into_iter().collect(),
                     dead_letter_address: None,
                 };
-                found(kind, namespace, name, status, topic.object_ref(&()))
+                found(kind, status, topic.object_ref(&()))
             }
         }
     }
@@ -121,6 +102,32 @@ impl QueueArguments {
 }
 
 impl FoundQueue {
+    pub fn of_queue(queue: &Queue) -> Result<Self> {
+        let status = queue.status.clone().unwrap_or_default();
+        let parts = status.partitions.into_iter().map(|part| part.address);
+        let status = Status {
+            broker: status.broker,
+            virtual_host: status.virtual_host,
+            send_address: status.send_address.or_else(|| status.address.clone()),
+            addresses: status.address.into_iter().chain(parts).collect(),
+            dead_letter_address: status.dead_letter_address,
+        };
+        let tenant_address = Some(exchange_address(&front_exchange(&queue.queue_name())));
+        Ok(Self { tenant_address, ..found(Kind::Queue, status, queue.object_ref(&()))? })
+    }
+
+    pub fn of_subscription(subscription: &Subscription) -> Result<Self> {
+        let status = subscription.status.clone().unwrap_or_default();
+        let status = Status {
+            broker: status.broker,
+            virtual_host: status.virtual_host,
+            send_address: status.address.clone(),
+            addresses: status.address.into_iter().collect(),
+            dead_letter_address: status.dead_letter_address,
+        };
+        found(Kind::Subscription, status, subscription.object_ref(&()))
+    }
+
     /// Returns the names of the queues, or that of the dead-letter queue.
     pub fn select(&self, dead: bool) -> Result<Vec<String>> {
         if dead {
@@ -135,10 +142,8 @@ impl FoundQueue {
     /// Returns the address to send to. Others than administrators may send through the exchange of a Queue alone, which also copies
     /// messages to its taps.
     pub fn address_to_send(&self, as_administrator: bool) -> Result<String> {
-        match self.kind {
-            Kind::Queue if !as_administrator => Ok(exchange_address(&front_exchange(&self.name))),
-            _ => self.send_address.clone().with_context(|| format!("nobody can send to {} yet", self.name)),
-        }
+        let address = self.tenant_address.as_ref().filter(|_| !as_administrator).or(self.send_address.as_ref());
+        address.cloned().with_context(|| format!("nobody can send to {} yet", self.name))
     }
 
     /// Returns the name of the dead-letter queue, or what to do if there is none.
@@ -160,7 +165,8 @@ where
     }
 }
 
-fn found(kind: Kind, namespace: &str, name: &str, status: Status, reference: ObjectReference) -> Result<FoundQueue> {
+fn found(kind: Kind, status: Status, reference: ObjectReference) -> Result<FoundQueue> {
+    let (namespace, name) = (reference.namespace.clone().unwrap_or_default(), reference.name.clone().unwrap_or_default());
     let Status { broker, virtual_host, addresses, dead_letter_address, send_address } = status;
     let queues: Vec<String> = addresses.iter().filter_map(|address| address::queue_name(address)).collect();
     let broker = broker.as_deref().and_then(|broker| broker.split_once('/'));
@@ -169,13 +175,14 @@ fn found(kind: Kind, namespace: &str, name: &str, status: Status, reference: Obj
     };
     Ok(FoundQueue {
         kind,
-        namespace: namespace.to_owned(),
-        name: name.to_owned(),
+        namespace,
+        name,
         broker: (broker_namespace.to_owned(), broker.to_owned()),
         virtual_host,
         queues,
         dead_letter_queue: dead_letter_address.as_deref().and_then(address::queue_name),
         send_address,
+        tenant_address: None,
         reference,
     })
 }
@@ -187,6 +194,16 @@ mod tests {
     fn parse(queue: &str) -> Result<(Kind, String)> {
         let arguments = QueueArguments { queue: Some(queue.to_owned()), topic: None, unrouted: false };
         arguments.parse().map(|(kind, name)| (kind, name.to_owned()))
+    }
+
+    #[test]
+    fn tenants_send_to_a_queue_by_its_name_at_the_broker() {
+        let queue = serde_json::json!({"apiVersion": "entente.dev/v1alpha1", "kind": "Queue",
+            "metadata": {"name": "mail", "namespace": "shop"}, "spec": {"queueName": "email_queue"},
+            "status": {"broker": "m/main", "virtualHost": "shop", "address": "/queues/email_queue"}});
+        let found = FoundQueue::of_queue(&serde_json::from_value(queue).unwrap()).unwrap();
+        assert_eq!(found.address_to_send(false).unwrap(), "/exchanges/queue.email_queue");
+        assert_eq!(found.address_to_send(true).unwrap(), "/queues/email_queue");
     }
 
     #[test]

@@ -7,18 +7,26 @@ const CONDITIONS: &str = include_str!("../../../docs/reference/conditions.md");
 /// Beginnings of remedies that say no more than the condition's own message.
 const NO_REMEDY: [&str; 3] = ["Nothing", "Follow the message", "Change the spec"];
 
-static REMEDIES: LazyLock<HashMap<&str, String>> = LazyLock::new(|| {
+static REMEDIES: LazyLock<HashMap<&str, String>> = LazyLock::new(|| read(false));
+static SCALING_REMEDIES: LazyLock<HashMap<&str, String>> = LazyLock::new(|| read(true));
+
+fn read(of_scaling: bool) -> HashMap<&'static str, String> {
     let rows = CONDITIONS.lines().filter_map(|line| line.strip_prefix("| `")?.split_once("` | "));
     let remedy = |rest: &str| rest.trim_end().strip_suffix(" |")?.rsplit_once(" | ").map(|(_, remedy)| plain(remedy));
     let mut remedies = HashMap::new();
-    for (reason, rest) in rows.filter(|(_, rest)| !rest.contains("scaling |")) {
+    for (reason, rest) in rows.filter(|(_, rest)| rest.contains("scaling |") == of_scaling) {
         if let Some(remedy) = remedy(rest).filter(|remedy| !NO_REMEDY.iter().any(|start| remedy.starts_with(start))) {
             // A reason with several rows has its main meaning first.
             remedies.entry(reason).or_insert(remedy);
         }
     }
     remedies
-});
+}
+
+/// Returns what the documentation says to do about a reason that holds the autoscaler back.
+pub fn scaling_remedy(reason: &str) -> Option<&'static str> {
+    SCALING_REMEDIES.get(reason).map(String::as_str)
+}
 
 /// Returns what the documentation says to do about a reason. `None` if the condition's message says it all.
 pub fn remedy(reason: &str) -> Option<&'static str> {

@@ -3,6 +3,7 @@
 use anyhow::Result;
 use clap::Args;
 use entente_crds::grant::Verb;
+use serde_json::json;
 
 use crate::Outcome;
 use crate::access::{Access, AccessArguments};
@@ -10,6 +11,7 @@ use crate::changes::Author;
 use crate::cluster::ClusterArguments;
 use crate::messages::look::Look;
 use crate::output::print;
+use crate::output_format::Output;
 use crate::queue_name::QueueArguments;
 
 const HELP: &str = "\
@@ -24,6 +26,9 @@ Examples:
 pub struct RetryNow {
     #[command(flatten)]
     pub queue: QueueArguments,
+    /// The output format.
+    #[arg(short, long, value_enum, default_value = "human")]
+    pub output: Output,
     #[command(flatten)]
     pub access: AccessArguments,
     #[command(flatten)]
@@ -48,5 +53,9 @@ pub async fn retry_now(arguments: &RetryNow) -> Result<Outcome> {
     };
     let retried = retried.await;
     access.close().await;
-    Ok(print(&format!("{} messages are delivered now", retried?), Outcome::Yes))
+    let retried = retried?;
+    Ok(print(
+        &arguments.output.choose(format!("{retried} messages are delivered now"), &json!({"retried": retried})),
+        Outcome::Yes,
+    ))
 }

@@ -6,6 +6,7 @@ use anyhow::{Result, bail};
 use clap::Args;
 use entente_amqp::{Connection, Outgoing, SimpleValue};
 use entente_crds::grant::Verb;
+use serde_json::json;
 
 use crate::Outcome;
 use crate::access::{Access, AccessArguments};
@@ -13,6 +14,7 @@ use crate::changes::Author;
 use crate::cluster::ClusterArguments;
 use crate::files::read_bytes;
 use crate::output::print;
+use crate::output_format::Output;
 use crate::queue_name::QueueArguments;
 
 /// Maximum size of a body: RabbitMQ refuses larger messages.
@@ -40,6 +42,9 @@ pub struct Send {
     /// An application property. Whole numbers, true and false are sent as such, other values as text. Can be repeated.
     #[arg(long = "property", value_name = "NAME=VALUE", value_parser = parse_property)]
     pub properties: Vec<(String, SimpleValue)>,
+    /// The output format.
+    #[arg(short, long, value_enum, default_value = "human")]
+    pub output: Output,
     #[command(flatten)]
     pub access: AccessArguments,
     #[command(flatten)]
@@ -72,7 +77,7 @@ pub async fn send(arguments: &Send) -> Result<Outcome> {
     let sent = sent.await;
     access.close().await;
     sent?;
-    Ok(print(&format!("{id} was accepted by the broker"), Outcome::Yes))
+    Ok(print(&arguments.output.choose(format!("{id} was accepted by the broker"), &json!({"id": id})), Outcome::Yes))
 }
 
 fn parse_property(text: &str) -> Result<(String, SimpleValue), String> {

@@ -17,7 +17,11 @@ pub fn count(number: usize) -> String {
 
 /// Returns how long ago something was, in its largest unit: `12 min`.
 pub fn age(since: Timestamp, now: Timestamp) -> String {
-    let seconds = now.duration_since(since).as_secs().max(0);
+    duration(now.duration_since(since).as_secs().max(0))
+}
+
+/// Returns a time in its largest unit.
+pub fn duration(seconds: i64) -> String {
     match seconds {
         0..120 => format!("{seconds} s"),
         120..7_200 => format!("{} min", seconds / 60),

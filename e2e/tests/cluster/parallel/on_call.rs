@@ -1,11 +1,15 @@
 //! `kubectl entente` for people on call: what they see of messages, what they send back, and who may do that.
 
+use std::collections::BTreeSet;
 use std::path::PathBuf;
-use std::process::Output;
+use std::process::{Output, Stdio};
 use std::time::Instant;
 
 use anyhow::{Context, Result, ensure};
+use entente_amqp::address;
+use entente_broker::admin::BrokerAdmin;
 use entente_crds::Client;
+use entente_e2e::amqp::drain;
 use entente_e2e::cluster::SYSTEM;
 use entente_e2e::object::Objects;
 use entente_e2e::test_context::{TestContext, with_test_context};
@@ -26,11 +30,21 @@ enum Person {
     Tenant,
 }
 
-/// Runs the plugin in the test's namespace.
-async fn run(context: &TestContext, person: Person, arguments: &[&str]) -> Result<Output> {
+/// Prepares the plugin for the test's namespace. It is killed when it is dropped.
+fn command(context: &TestContext, person: Person, arguments: &[&str]) -> Result<Command> {
     let mut command = Command::new(env!("CARGO_BIN_EXE_plugin"));
     command.args(arguments).args(["--namespace", &context.namespace]).env("KUBECONFIG", kubeconfig(context, person)?);
-    Ok(tokio::time::timeout(seconds(90), command.kill_on_drop(true).output()).await??)
+    command.kill_on_drop(true).stdin(Stdio::null());
+    Ok(command)
+}
+
+async fn run(context: &TestContext, person: Person, arguments: &[&str]) -> Result<Output> {
+    Ok(tokio::time::timeout(seconds(180), command(context, person, arguments)?.output()).await??)
+}
+
+/// Runs the plugin, which must succeed, and returns its JSON.
+async fn json_output(context: &TestContext, person: Person, arguments: &[&str]) -> Result<Value> {
+    Ok(serde_json::from_str(&output(context, person, &[arguments, &["-o", "json"]].concat()).await?)?)
 }
 
 /// Runs the plugin, which must succeed, and returns its output.
@@ -101,9 +115,12 @@ async fn dead_letters_are_seen_as_they_are_and_sent_back() -> Result<()> {
         let nothing = run(context, administrator, &["messages", "orders"]).await?;
         ensure!(nothing.status.code() == Some(1), "an empty queue has messages");
 
-        let status = run(context, administrator, &["status"]).await?;
-        let shown = String::from_utf8_lossy(&status.stdout).into_owned();
-        println!("{shown}");
+        wait_until("status names the dead letters and what to do", seconds(60), async || {
+            let shown = String::from_utf8(run(context, administrator, &["status"]).await?.stdout)?;
+            ensure!(shown.contains("300 dead letters") && shown.contains("messages orders --dead"), "{shown}");
+            Ok(true)
+        })
+        .await?;
 
         output(context, administrator, &["redrive", "orders", "--limit", "10"]).await?;
         let told = output(context, administrator, &["redrive", "orders"]).await?;
@@ -114,6 +131,96 @@ async fn dead_letters_are_seen_as_they_are_and_sent_back() -> Result<()> {
             events(context, "Redrive").await?.iter().any(|event| event.contains("sent 290 dead letters")),
             "nobody knows who did it"
         );
+        Ok(())
+    })
+    .await
+}
+
+#[tokio::test]
+async fn i1_ten_thousand_dead_letters_survive_looks_and_two_killed_commands() -> Result<()> {
+    const DEAD: usize = 10_000;
+    with_test_context("on-call-kill", async |context| {
+        let administrator = Person::Administrator;
+        context.create_with_dead_letters("orders", json!({})).await?;
+        die_by_rejection(context, "orders", DEAD).await?;
+        let look = async || json_output(context, administrator, &["messages", "orders", "--dead"]).await;
+        ensure!(look().await? == look().await?, "looking has changed the order or a delivery count");
+
+        let mut reported = 0;
+        for sent in [1_000, 3_000] {
+            let mut redrive =
+                command(context, administrator, &["redrive", "orders", "--rate", "500"])?.stderr(Stdio::piped()).spawn()?;
+            wait_until("a part is sent", seconds(120), async || Ok(context.messages("orders").await? >= Some(sent))).await?;
+            redrive.start_kill()?;
+            let notes = String::from_utf8(redrive.wait_with_output().await?.stderr)?;
+            reported +=
+                notes.lines().filter_map(|line| line.strip_prefix("up to ")?.split(' ').next()?.parse::<u64>().ok()).sum::<u64>();
+            wait_until("the broker has noticed the kill", seconds(90), async || {
+                let queues = context.broker.admin.read_queues(&context.namespace).await?;
+                Ok(queues.get("orders.dead").and_then(|queue| queue.counts).is_some_and(|counts| counts.unacknowledged == 0))
+            })
+            .await?;
+        }
+        let summary = json_output(context, administrator, &["redrive", "orders"]).await?;
+        reported += summary["duplicatesAtMost"].as_u64().context("no number of duplicates")?;
+        let received = drain(&context.broker, &context.namespace, "orders").await?;
+        let distinct = received.iter().collect::<BTreeSet<_>>().len();
+        let duplicates = u64::try_from(received.len() - distinct)?;
+        println!("on-call: {distinct} of {DEAD} came back, {duplicates} twice; the commands reported up to {reported}");
+        ensure!(distinct == DEAD && duplicates <= reported, "{summary}");
+        Ok(())
+    })
+    .await
+}
+
+#[tokio::test]
+async fn a_message_is_sent_watched_retried_and_purged() -> Result<()> {
+    with_test_context("on-call-one", async |context| {
+        let administrator = Person::Administrator;
+        let plugin = async |arguments: &[&str]| json_output(context, administrator, arguments).await;
+        context.create_with_dead_letters("orders", json!({"retryDelay": "1h"})).await?;
+        let sent = plugin(&["send", "orders", "--body", "hello", "--property", "amount=3"]).await?;
+        wait_until("top shows the message with its age", seconds(60), async || {
+            let top = plugin(&["top", "--interval", "1"]).await?;
+            ensure!(
+                top[0]["ready"] == 1 && top[0]["oldestSeconds"].as_i64() > Some(0) && top[0]["settledPerSecond"] == 0.0,
+                "{top}"
+            );
+            Ok(true)
+        })
+        .await?;
+
+        let connection = context.broker.connect(&context.namespace).await?;
+        let mut receiver = connection.receiver(&address::queue("orders"), 1).await?;
+        let delivery = receiver.recv_timeout(seconds(30)).await?;
+        ensure!(delivery.message_id().as_deref() == sent["id"].as_str(), "{sent}");
+        receiver.modify(&delivery, true, false).await?;
+        receiver.close().await?;
+        connection.close().await?;
+        wait_until("the delay is ended", seconds(30), async || Ok(plugin(&["retry-now", "orders"]).await?["retried"] == 1))
+            .await?;
+
+        let unasked = run(context, administrator, &["purge", "orders"]).await?;
+        ensure!(String::from_utf8_lossy(&unasked.stderr).contains("add --yes"), "{unasked:?}");
+        ensure!(plugin(&["purge", "orders", "--yes"]).await?["purged"] == 1);
+        for reason in ["MessageSent", "RetryNow", "Purge"] {
+            ensure!(!events(context, reason).await?.is_empty(), "there is no Event {reason}");
+        }
+        Ok(())
+    })
+    .await
+}
+
+#[tokio::test]
+async fn a_plan_names_the_changes_and_makes_none() -> Result<()> {
+    with_test_context("on-call-plan", async |context| {
+        context.create_with_dead_letters("orders", json!({})).await?;
+        let file = std::env::temp_dir().join(format!("{}.yaml", context.namespace));
+        std::fs::write(&file, "{apiVersion: entente.dev/v1alpha1, kind: Queue, metadata: {name: orders}, spec: {maxLength: 7}}")?;
+        let planned = run(context, Person::Administrator, &["plan", "-f", &file.to_string_lossy()]).await?;
+        std::fs::remove_file(file)?;
+        ensure!(String::from_utf8_lossy(&planned.stdout).contains("policy entente.queue.orders"), "{planned:?}");
+        ensure!(planned.status.code() == Some(1) && context.queues().get("orders").await?.spec.max_length.is_none());
         Ok(())
     })
     .await
@@ -142,6 +249,10 @@ async fn i3_a_tenant_sees_own_messages_and_no_others() -> Result<()> {
         // The command would choose no such Client, and the broker refuses it anyhow.
         let other = run(context, tenant, &["messages", "salaries", "--as-client", "worker"]).await?;
         ensure!(String::from_utf8_lossy(&other.stderr).contains("may not receive from this queue"), "{other:?}");
+
+        let top = json_output(context, tenant, &["top", "--interval", "1"]).await?;
+        ensure!(top[0]["name"] == "orders" && top[0]["deadLetters"] == 20 && top[0]["oldestSeconds"] == 0, "{top}");
+        ensure!(top[1]["name"] == "salaries" && top[1]["oldestSeconds"].is_null(), "{top}");
 
         let told = output(context, tenant, &["redrive", "orders"]).await?;
         ensure!(told.starts_with("20 messages sent, 0 stay"), "{told}");

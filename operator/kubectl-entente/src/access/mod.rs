@@ -6,7 +6,7 @@
 mod administrator;
 mod port_forward;
 mod relay;
-mod tenant;
+pub mod tenant;
 
 use anyhow::{Context, Result, bail};
 use clap::Args;

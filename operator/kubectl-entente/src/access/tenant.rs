@@ -24,8 +24,13 @@ pub async fn find(cluster: &Cluster, queue: &FoundQueue, named: Option<&str>, ve
             None => bail!("{}", nobody(queue, verbs)),
         }
     };
+    credentials(cluster, &client).await
+}
+
+/// Reads the Secret of a Client.
+pub async fn credentials(cluster: &Cluster, client: &Client) -> Result<Credentials> {
     let name = client.name_any();
-    let Some(binding) = client.status.and_then(|status| status.binding) else {
+    let Some(binding) = client.status.as_ref().and_then(|status| status.binding.as_ref()) else {
         bail!("the Client {name} has no Secret yet; see kubectl entente status");
     };
     let secrets: Api<Secret> = Api::namespaced(cluster.client.clone(), &cluster.namespace);
@@ -46,7 +51,8 @@ pub async fn find(cluster: &Cluster, queue: &FoundQueue, named: Option<&str>, ve
     })
 }
 
-fn fits(client: &Client, queue: &FoundQueue, verbs: &[Verb]) -> bool {
+/// Returns whether a Client declares all of this on the queue.
+pub fn fits(client: &Client, queue: &FoundQueue, verbs: &[Verb]) -> bool {
     let has_secret = client.status.as_ref().is_some_and(|status| status.binding.is_some());
     let may = |verb: Verb| {
         client.spec.access.iter().filter(|access| access.verbs.contains(&verb)).any(|access| match queue.kind {

@@ -17,6 +17,7 @@ pub fn findings(kind: &'static str, object: &Value) -> Value {
         conditions: read(object, "/status/conditions").unwrap_or_default(),
         backlog: read(object, "/status/backlog"),
         is_scaled: object.pointer("/spec/scaling").is_some(),
+        decision: read(object, "/status/scaling/lastDecision"),
         broker: read(object, "/status/broker"),
     };
     let mut findings = observed.findings();

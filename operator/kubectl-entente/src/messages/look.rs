@@ -5,17 +5,20 @@ use std::time::Duration;
 
 use anyhow::{Context, Result, bail};
 use entente_amqp::tls::client_config;
+use entente_broker::queue_metrics::{DepthRow, QueueMetrics, QueueName};
 use futures::StreamExt;
 use futures::stream::BoxStream;
-use reqwest::{Client, Method, Response, Url};
+use reqwest::{Client, Method, RequestBuilder, Response, Url};
 use serde::Deserialize;
 
-use crate::access::Access;
+use crate::access::{Access, Credentials};
 
 /// Maximum number of messages that the broker lists at once.
 pub const MAX_MESSAGES: u32 = 10_000;
 /// Maximum length of a line: a message of 1 MiB in Base64, and what is said of it.
 const MAX_LINE: usize = 4 << 20;
+/// So many names fit into the megabyte that the broker reads.
+const QUEUES_AT_ONCE: usize = 2_000;
 const CONNECT_TIMEOUT: Duration = Duration::from_secs(10);
 /// Time within which the next part of an answer must arrive.
 const READ_TIMEOUT: Duration = Duration::from_secs(15);
@@ -115,17 +118,38 @@ impl<'a> Look<'a> {
         Ok(serde_json::from_slice::<Retried>(&answer)?.retried)
     }
 
+    /// Returns depth and traffic of those of the queues that this user may receive from.
+    pub async fn depths(
+        &self,
+        user: &Credentials,
+        virtual_host: &str,
+        queues: &[String],
+    ) -> Result<Vec<(QueueName, QueueMetrics)>> {
+        let mut all = Vec::new();
+        for queues in queues.chunks(QUEUES_AT_ONCE) {
+            let request = self.client.post(self.url_of(&[virtual_host])?).json(queues);
+            let rows: Vec<DepthRow> = serde_json::from_slice(&Self::send_as(user, request).await?.bytes().await?)?;
+            all.extend(rows.into_iter().map(DepthRow::into_entry));
+        }
+        Ok(all)
+    }
+
     fn url(&self, queue: &str, what: &str) -> Result<Url> {
+        self.url_of(&[&self.access.virtual_host, queue, what])
+    }
+
+    fn url_of(&self, segments: &[&str]) -> Result<Url> {
         let mut url = self.base.clone();
-        let mut path = url.path_segments_mut().ok().context("invalid address")?;
-        path.pop_if_empty().extend([self.access.virtual_host.as_str(), queue, what]);
-        drop(path);
+        url.path_segments_mut().ok().context("invalid address")?.pop_if_empty().extend(segments);
         Ok(url)
     }
 
     async fn send(&self, method: Method, url: Url) -> Result<Response> {
-        let credentials = &self.access.credentials;
-        let request = self.client.request(method, url).basic_auth(&credentials.username, Some(&credentials.password));
+        Self::send_as(&self.access.credentials, self.client.request(method, url)).await
+    }
+
+    async fn send_as(user: &Credentials, request: RequestBuilder) -> Result<Response> {
+        let request = request.basic_auth(&user.username, Some(&user.password));
         let response = request.send().await.context(
             "the broker does not answer on the port for looking into queues; its image may be older than this program",
         )?;

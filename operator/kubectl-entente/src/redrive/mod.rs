@@ -83,7 +83,12 @@ async fn send_back(cluster: &Cluster, access: &Access, found: &FoundQueue, from:
     let mut line = ProgressLine::new(arguments.output);
     let mut attempts = 0;
     let outcome = loop {
-        summary.duplicates_at_most += count_unsettled(access, from, arguments.filter.as_ref()).await.unwrap_or_default();
+        let unsettled = count_unsettled(access, from, arguments.filter.as_ref()).await.unwrap_or_default();
+        if unsettled > 0 {
+            // This run may not live to print its summary either.
+            print_note(&format!("up to {unsettled} messages may arrive twice: an earlier run had received them"));
+        }
+        summary.duplicates_at_most += unsettled;
         let (options, _port) = access.amqp().await?;
         let plan = Plan {
             to: to.clone(),

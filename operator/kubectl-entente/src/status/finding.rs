@@ -3,6 +3,7 @@
 use entente_core::conditions::{get, is_true};
 use entente_crds::condition::{reasons, types};
 use entente_crds::queue::Backlog;
+use entente_crds::scaling::LastDecision;
 use jiff::Timestamp;
 use k8s_openapi::apimachinery::pkg::apis::meta::v1::Condition;
 use serde::Serialize;
@@ -56,6 +57,8 @@ pub struct ObservedObject {
     pub backlog: Option<Backlog>,
     /// Whether `spec.scaling` starts consumers when messages arrive.
     pub is_scaled: bool,
+    /// What the autoscaler decided last.
+    pub decision: Option<LastDecision>,
     /// The Broker that serves the object, as `namespace/name`.
     pub broker: Option<String>,
 }
@@ -81,7 +84,22 @@ impl ObservedObject {
             findings.push(self.finding(Level::Working, "NotProcessed", message.to_owned()));
         }
         findings.extend(self.backlog.iter().flat_map(|backlog| self.backlog_findings(backlog)));
+        findings.extend(self.scaling_finding());
         findings
+    }
+
+    /// Returns why consumers are not started, if a person has to do something about it.
+    fn scaling_finding(&self) -> Option<Finding> {
+        let decision = self.decision.as_ref()?;
+        let reason = decision.held_back.as_deref()?;
+        let messages = self.backlog.as_ref().map(|backlog| backlog.ready).filter(|ready| *ready > 0);
+        let level = match reason {
+            "TargetNotFound" | "TargetNotScalable" | "Forbidden" | "ExternalBroker" => Level::Broken,
+            "Paused" | "ConflictingScaler" | "CapacityLimited" | "DownstreamSaturated" if messages.is_some() => Level::Attention,
+            _ => return None,
+        };
+        let remedy = remedies::scaling_remedy(reason).map(str::to_owned);
+        Some(Finding { remedy, messages, ..self.finding(level, reason, decision.message.clone()) })
     }
 
     fn backlog_findings(&self, backlog: &Backlog) -> Vec<Finding> {
@@ -142,7 +160,8 @@ fn level(condition: &Condition) -> Option<Level> {
     let unless_passing = |level| if PASSING.contains(&reason) { Level::Working } else { level };
     match condition.type_.as_str() {
         // These are `True` when something is to be said.
-        "Overloaded" => is_true.then_some(Level::AtRisk),
+        "Overloaded" | "CertificateExpiring" => is_true.then_some(Level::AtRisk),
+        types::ACCESS_REFUSED => is_true.then_some(Level::Broken),
         types::PLANNED_WORK => is_true.then(|| unless_passing(Level::Attention)),
         types::CONTRACT_DEPRECATED => is_true.then_some(Level::Attention),
         types::CONTRACT_BROWNOUT => Some(Level::Attention),
@@ -181,6 +200,7 @@ mod tests {
             conditions: conditions.iter().map(condition).collect(),
             backlog: None,
             is_scaled: false,
+            decision: None,
             broker: None,
         }
     }
@@ -195,6 +215,25 @@ mod tests {
 
     fn levels(object: &ObservedObject) -> Vec<(Level, String)> {
         object.findings().into_iter().map(|finding| (finding.level, finding.reason)).collect()
+    }
+
+    #[test]
+    fn i10_conditions_that_warn_by_being_true_are_shown() {
+        let object = observed(&[("AccessRefused", "True", "NotDeclared"), ("CertificateExpiring", "True", "Soon")]);
+        assert_eq!(levels(&object), [(Level::Broken, "NotDeclared".to_owned()), (Level::AtRisk, "Soon".to_owned())]);
+    }
+
+    #[test]
+    fn i10_consumers_that_will_not_start_are_shown() {
+        let findings = |reason: &str, ready| {
+            let decision = json!({"at": "2026-01-01T00:00:00Z", "heldBack": reason, "ready": 0, "unacknowledged": 0,
+                "readyReplicas": 0, "arrivalRate": "0", "message": "why"});
+            let decision = serde_json::from_value(decision).unwrap();
+            ObservedObject { is_scaled: true, decision, backlog: backlog(ready, 0, 0), ..observed(&[]) }.findings()
+        };
+        assert_eq!(findings("TargetNotFound", 0)[0].level, Level::Broken);
+        assert_eq!(findings("Paused", 9)[0].remedy.as_deref(), Some("Scale it to any other number."));
+        assert!(findings("Paused", 0).is_empty() && findings("DownWindow", 9).is_empty());
     }
 
     #[test]

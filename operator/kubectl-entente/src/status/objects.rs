@@ -41,6 +41,7 @@ pub async fn read(client: &kube::Client, scope: Scope<'_>) -> Objects {
             conditions: status.map(|status| status.conditions.clone()).unwrap_or_default(),
             backlog: status.and_then(|status| status.backlog.clone()),
             is_scaled: queue.spec.scaling.is_some(),
+            decision: status.and_then(|status| Some(status.scaling.as_ref()?.last_decision.clone())),
             broker: status.and_then(|status| status.broker.clone()),
             ..object("Queue", queue)
         }
@@ -61,6 +62,7 @@ pub async fn read(client: &kube::Client, scope: Scope<'_>) -> Objects {
             conditions: status.map(|status| status.conditions.clone()).unwrap_or_default(),
             backlog: status.and_then(|status| status.backlog.clone()),
             is_scaled: subscription.spec.scaling.is_some(),
+            decision: status.and_then(|status| Some(status.scaling.as_ref()?.last_decision.clone())),
             broker: status.and_then(|status| status.broker.clone()),
             ..object("Subscription", subscription)
         }
@@ -115,6 +117,7 @@ fn object<K: Resource>(kind: &'static str, object: &K) -> ObservedObject {
         conditions: Vec::new(),
         backlog: None,
         is_scaled: false,
+        decision: None,
         broker: None,
     }
 }
