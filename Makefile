@@ -50,6 +50,10 @@ test-e2e: cluster-up images install ## end to end, on the cluster that runs; TES
 test-clients: cluster-up images install ## client libraries of others, each as its own tutorial says; prints what works
 	@$(TIMED) "client libraries" e2e/clients/matrix.sh
 
+.PHONY: test-keda
+test-keda: cluster-up images install ## a real KEDA scales the example by the external scaler; compiles KEDA once
+	@$(TIMED) "KEDA" e2e/keda/with-keda.sh e2e/keda/test.sh
+
 .PHONY: bench-clients
 bench-clients: cluster-up images install ## what the broker's checks cost Clients that send by a Queue's name; target/bench/clients.json
 	@$(TIMED) "bench-clients" e2e/clients/bench.sh
@@ -59,8 +63,8 @@ bench-reconcile: cluster-up images install ## how fast Queues are Ready, and wha
 	@$(TIMED) "bench-reconcile" bash -euc 'cargo build $(CARGO_FLAGS) --bin bench-reconcile && target/release/bench-reconcile'
 
 .PHONY: bench-reaction
-bench-reaction: cluster-up images install ## from the message that crosses the threshold to the patch of /scale; CASES=thousand: what 1,000 scaled queues cost; target/bench/reaction.json
-	@$(TIMED) "bench-reaction" bash -euc 'cargo build $(CARGO_FLAGS) --bin bench-reaction && target/release/bench-reaction'
+bench-reaction: cluster-up images install ## from the message that crosses the threshold to the write of /scale, in turns with a real KEDA; CASES=thousand: what 1,000 scaled queues cost; target/bench/reaction.json
+	@$(TIMED) "bench-reaction" bash -euc 'cargo build $(CARGO_FLAGS) --bin bench-reaction && e2e/keda/with-keda.sh target/release/bench-reaction'
 
 .PHONY: bench-scale
 bench-scale: cluster-up images install ## many namespaces, and many Queues in one: rates, rest, restart; NAMESPACES, QUEUES, CASES=namespaces; target/bench/scale.json

@@ -69,7 +69,8 @@ fn first_write(text: &str, user: &str, resource: &str, object: &str) -> Option<T
     let events = text.lines().filter_map(|line| serde_json::from_str::<Value>(line).ok());
     let matches = |event: &Value| {
         let write = write_of(event);
-        event["user"]["username"] == user && write.resource == resource && write.object == object
+        let is_dry_run = event["requestURI"].as_str().is_some_and(|uri| uri.contains("dryRun"));
+        event["user"]["username"] == user && !is_dry_run && write.resource == resource && write.object == object
     };
     events.filter(matches).find_map(|event| event["requestReceivedTimestamp"].as_str()?.parse().ok())
 }

@@ -26,9 +26,12 @@ pub struct Consumers<'a> {
 
 impl<'a> Consumers<'a> {
     /// Creates Queue, Client and Deployment, and waits until the Queue is Ready. Each consumer takes `delay` for a message.
+    /// With a `scaling` of null, the operator scales nothing.
     pub async fn begin(context: &'a TestContext, scaling: Value, delay: &str, replicas: u32) -> Result<Self> {
         let mut scaling = scaling;
-        scaling["targetRef"] = json!({"name": WORK});
+        if !scaling.is_null() {
+            scaling["targetRef"] = json!({"name": WORK});
+        }
         let queues = Objects::<Queue>::of(&context.cluster, &context.namespace);
         queues.create_ready(WORK, json!({"deletionPolicy": "Delete", "scaling": scaling})).await?;
         let clients = Objects::<Client>::of(&context.cluster, &context.namespace);

@@ -1,6 +1,7 @@
 //! `make bench-reaction`: measures how soon consumers are scaled, and the cost of many scaled Queues.
 
 mod many_queues;
+mod scalers;
 mod spikes;
 
 use anyhow::Result;
@@ -15,7 +16,7 @@ struct Options {
     /// What is measured, separated by commas. Figures of other cases stay in the file as they are.
     #[arg(long, env = "CASES", value_delimiter = ',', default_value = "spikes")]
     cases: Vec<Case>,
-    /// Spikes from zero, and as many from one.
+    /// Spikes from zero, and a quarter as many from one.
     #[arg(long, env = "ENTENTE_BENCH_SPIKES", default_value_t = 100)]
     spikes: usize,
     /// Queues that are watched.
@@ -38,8 +39,11 @@ async fn main() -> Result<()> {
     let mut outcome = Ok(());
     for case in cases {
         outcome = match case {
-            Case::Spikes => spikes::measure(spikes, &mut report).await,
-            Case::Thousand => many_queues::measure(queues, &mut report).await,
+            Case::Spikes => {
+                let from_zero = spikes::measure("from zero", 0, spikes, &mut report).await;
+                from_zero.and(spikes::measure("from one", 1, spikes.div_ceil(4), &mut report).await)
+            }
+            Case::Thousand => many_queues::measure(queues, spikes, &mut report).await,
         };
         if outcome.is_err() {
             break;

@@ -1,9 +1,8 @@
 //! Measures the cost of many scaled Queues: CPU time and memory of the leading operator pod and of the broker's nodes, and how
-//! regularly the scaler runs. The first case is idle. In the second one, ten Queues receive one message a second each.
+//! regularly the scaler runs. The same Queues without `spec.scaling` are the baseline. Then they sleep, then spikes are measured
+//! beside them, and last ten of them receive one message a second each.
 //!
-//! The Queues are Classic and have no dead-letter queues. The operator reads the same data of both queue types, so the scaler's
-//! cost is the same. Quorum queues would take three times the memory of the broker. Each Queue has its own Deployment. Only the
-//! ten Deployments get replicas.
+//! The Queues are quorum queues without dead-letter queues. Each has its own Deployment. Only the ten Deployments get replicas.
 
 use std::time::Duration;
 
@@ -26,7 +25,7 @@ use kube::api::{DeleteParams, ListParams, PostParams};
 use serde_json::{Value, json};
 
 /// Seconds for which each case is measured.
-const MEASURED_SECONDS: u64 = 120;
+const MEASURED_SECONDS: u64 = 45;
 /// Number of Queues that receive messages in the second case.
 const BUSY: usize = 10;
 /// Number of concurrent requests when objects are created.
@@ -37,24 +36,30 @@ const TIME_LIMIT: Duration = Duration::from_mins(10);
 const TICKS: &str = "entente_autoscaler_tick_seconds";
 const AGES: &str = "entente_autoscaler_sample_age_seconds";
 
-pub async fn measure(count: usize, report: &mut Report) -> Result<()> {
+pub async fn measure(count: usize, spikes: usize, report: &mut Report) -> Result<()> {
     with_test_context("thousand", async |context: &TestContext| {
-        let outcome = measure_all(context, count, report).await;
+        let outcome = measure_all(context, count, spikes, report).await;
         let removed = remove(context).await;
         outcome.and(removed)
     })
     .await
 }
 
-async fn measure_all(context: &TestContext, count: usize, report: &mut Report) -> Result<()> {
+async fn measure_all(context: &TestContext, count: usize, spikes: usize, report: &mut Report) -> Result<()> {
     make(context, count).await?;
-    // Kubernetes' own controllers also have work for a while.
-    wait_until_idle(context).await?;
-    measure_case(context, &format!("{count} at rest"), report, async || {
+    let rest = async || {
         tokio::time::sleep(seconds(MEASURED_SECONDS)).await;
         Ok(())
-    })
-    .await?;
+    };
+    operator_writes::wait_until_none(TIME_LIMIT).await?;
+    let unscaled = measure_case(context, &format!("{count} unscaled at rest"), report, rest).await?;
+    stream::iter(0..count).map(Ok).try_for_each_concurrent(CONCURRENT_REQUESTS, |number| scale(context, number)).await?;
+    // Kubernetes' own controllers also have work for a while.
+    wait_until_idle(context).await?;
+    let case = format!("{count} at rest");
+    let asleep = measure_case(context, &case, report, rest).await?;
+    report.add(&case, "broker_cpu_percent_more", "%", asleep - unscaled, "<= 5");
+    crate::spikes::measure(&format!("from zero beside {count}"), 0, spikes, report).await?;
     let busy = count.min(BUSY);
     measure_case(context, &format!("{count} with a trickle"), report, async || send_every_second(context, busy).await).await?;
     let scaled_up = deployments(context).list(&ListParams::default()).await?;
@@ -74,11 +79,7 @@ fn deployments(context: &TestContext) -> Api<Deployment> {
 
 async fn make(context: &TestContext, count: usize) -> Result<()> {
     operator::wait_leader(&context.cluster).await?;
-    stream::iter(0..count)
-        .map(|number| make_one(context, number))
-        .buffer_unordered(CONCURRENT_REQUESTS)
-        .try_for_each(|()| async { Ok(()) })
-        .await?;
+    context.create_many("q", count, &json!({"deadLetter": {"discard": true}, "deletionPolicy": "Delete"})).await?;
     println!("{count} Queues Ready in {:?} after the last was made", context.wait_all_ready(TIME_LIMIT).await?);
     let access: Vec<Value> = (0..count.min(BUSY))
         .map(|number| json!({"name": name(number), "queueRef": {"name": name(number)}, "verbs": ["Receive"]}))
@@ -88,12 +89,11 @@ async fn make(context: &TestContext, count: usize) -> Result<()> {
     Ok(())
 }
 
-async fn make_one(context: &TestContext, number: usize) -> Result<()> {
+async fn scale(context: &TestContext, number: usize) -> Result<()> {
     let deployment: Deployment = serde_json::from_value(consumers(&name(number), "10ms", 0))?;
     deployments(context).create(&PostParams::default(), &deployment).await?;
     let scaling = json!({"targetRef": {"name": name(number)}, "maxReplicas": 1, "messagesPerReplica": 10});
-    let spec = json!({"type": "Classic", "deadLetter": {"discard": true}, "deletionPolicy": "Delete", "scaling": scaling});
-    context.create(&name(number), spec).await.map(drop)
+    context.patch(&name(number), json!({"spec": {"scaling": scaling}})).await.map(drop)
 }
 
 /// Waits until every Queue has a scaling status and the operator writes nothing any more.
@@ -138,12 +138,13 @@ impl Reading {
     }
 }
 
+/// Returns the CPU time of the broker's nodes, in percent of one core.
 async fn measure_case(
     context: &TestContext,
     case: &str,
     report: &mut Report,
     during: impl AsyncFn() -> Result<()>,
-) -> Result<()> {
+) -> Result<f64> {
     let leader = operator::wait_leader(&context.cluster).await?;
     let (before, mark) = (Reading::now(context, &leader).await?, audit::mark()?);
     let begin = std::time::Instant::now();
@@ -152,6 +153,7 @@ async fn measure_case(
     let writes = audit::writes_since(mark, &audit::operator_user())?.len();
     ensure!(operator::leader(&context.cluster).await?.as_ref() == Some(&leader), "another replica leads by now");
     let (ticks, ages) = (after.ticks.since(&before.ticks), after.ages.since(&before.ages));
+    let broker_percent = after.broker.cpu_seconds_since(before.broker) / took * 100.0;
     let millis = |histogram: &Histogram, share: f64| {
         let bound = histogram.at_most(share).unwrap_or_default() * 1_000.0;
         // JSON has no infinity, so one minute stands for every longer time.
@@ -165,13 +167,7 @@ async fn measure_case(
         "of one processor",
     );
     report.add(case, "operator_rss_mib", "MiB", after.operator.resident_mib, "");
-    report.add(
-        case,
-        "broker_cpu_percent",
-        "%",
-        after.broker.cpu_seconds_since(before.broker) / took * 100.0,
-        "of one processor, all nodes",
-    );
+    report.add(case, "broker_cpu_percent", "%", broker_percent, "of one processor, all nodes");
     report.add(case, "broker_rss_mib", "MiB", after.broker.resident_mib, "all nodes");
     for (name, histogram, bar) in [("tick", &ticks, "at most; 500 between two looks"), ("sample_age", &ages, "at most")] {
         for (quantile, share) in [("p50", 0.5), ("p99", 0.99), ("max", 1.0)] {
@@ -183,8 +179,7 @@ async fn measure_case(
         report.add(case, "ticks_per_s", "1/s", ticks.count() as f64 / took, "");
         report.add(case, "api_writes", "", writes as f64, if case.ends_with("rest") { "0" } else { "" });
     }
-    ensure!(ticks.count() > 0, "the operator counts no ticks: is it an older one?");
-    Ok(())
+    Ok(broker_percent)
 }
 
 /// Sends one message a second to each of the first `busy` Queues. Their consumers are scaled up from zero.

@@ -1,97 +1,136 @@
-//! Measures the time from the broker's acceptance of the message that crosses the threshold to the patch of `/scale`.
+//! Measures the time from the sending of the message that crosses the threshold to the write of `/scale`, in turns with KEDA.
 //!
-//! The end is the time in the audit log at which the API server received the patch. Both times are by the clock of the same
+//! The end is the time in the audit log at which the API server received the write. Both times are by the clock of the same
 //! machine.
-//!
-//! For comparison, the benchmark also calculates when a KEDA ScaledObject with an HPA would have scaled. The calculation uses
-//! their algorithms and takes no time for requests. KEDA polls at each `pollingInterval` (30 s by default, 1 s tuned) and decides
-//! between zero and one replica. From one replica on, the HPA polls every 15 s.
 
-use std::time::Duration;
+use std::time::{Duration, Instant};
 
-use anyhow::{Context, Result};
-use entente_e2e::quantiles::quantile;
+use anyhow::{Result, ensure};
+use entente_amqp::{Outgoing, address};
+use entente_broker::admin::BrokerAdmin;
+use entente_e2e::audit;
+use entente_e2e::quantiles::quantiles;
 use entente_e2e::random::{SeededRandom, seed};
 use entente_e2e::report::Report;
 use entente_e2e::scaled_consumers::{Consumers, WORK};
-use entente_e2e::test_context::with_test_context;
-use entente_e2e::wait::{seconds, wait_for};
-use entente_e2e::{audit, operator};
+use entente_e2e::test_context::TestContext;
+use entente_e2e::wait::{seconds, wait_for, wait_until};
 use jiff::Timestamp;
-use serde_json::json;
 
-/// Messages for each replica.
-const MESSAGES_PER_REPLICA: usize = 5;
-/// Milliseconds between two polls of the HPA.
-const HPA_INTERVAL: u64 = 15_000;
+use crate::scalers::{MESSAGES_PER_REPLICA, Scaler};
 
-pub async fn measure(spikes: usize, report: &mut Report) -> Result<()> {
+/// So many spikes of one autoscaler may fail before the benchmark gives up.
+const MAX_FAILED: u32 = 3;
+
+/// The times of one autoscaler.
+#[derive(Default)]
+struct Times {
+    scaled: Vec<Duration>,
+    /// Until the first message was processed; only from zero replicas.
+    processed: Vec<Duration>,
+    failed: u32,
+}
+
+/// Sends spikes to the queue of each autoscaler while it has `from` replicas.
+pub async fn measure(case: &str, from: i32, spikes: usize, report: &mut Report) -> Result<()> {
+    // The HPA asks KEDA every 15 s, whoever tells KEDA.
+    let scalers = [Scaler::Entente, Scaler::KedaPolling, Scaler::KedaPushed].into_iter().take(if from == 0 { 3 } else { 2 });
+    let mut lanes = Vec::new();
+    for (number, scaler) in scalers.enumerate() {
+        lanes.push((scaler, TestContext::begin(&format!("reaction-{number}")).await?, Times::default()));
+    }
+    let outcome = in_turns(&mut lanes, from, spikes).await;
+    let keda = lanes.iter().find(|(scaler, ..)| *scaler == Scaler::KedaPolling).and_then(|(.., times)| millis(&times.scaled));
+    for (scaler, context, times) in lanes {
+        report_times(report, &format!("{}{case}", scaler.prefix()), &times, keda.filter(|_| scaler != Scaler::KedaPolling));
+        context.end().await?;
+    }
+    outcome
+}
+
+async fn in_turns(lanes: &mut [(Scaler, TestContext, Times)], from: i32, spikes: usize) -> Result<()> {
     let mut random = SeededRandom::of(seed()?);
-    measure_from(0, spikes, &mut random, report).await?;
-    measure_from(1, spikes, &mut random, report).await
-}
-
-async fn measure_from(from: i32, spikes: usize, random: &mut SeededRandom, report: &mut Report) -> Result<()> {
-    let case = if from == 0 { "from zero" } else { "from one" };
-    let mut took = Vec::new();
-    let outcome = with_test_context(&format!("reaction-{from}"), async |context| {
-        operator::wait_leader(&context.cluster).await?;
-        let scaling = json!({"minReplicas": from, "maxReplicas": 5, "messagesPerReplica": MESSAGES_PER_REPLICA, "idleAfter": "0s",
-            "behavior": {"scaleDownWindow": "0s", "scaleDownPercentPerMinute": 100}});
-        // The delay is long enough that one consumer cannot process all messages before the scaler reads the queue.
-        let delay = if from == 0 { "20ms" } else { "200ms" };
-        let consumers = Consumers::begin(context, scaling, delay, u32::try_from(from)?).await?;
-        for number in 0..spikes {
-            consumers.wait_replicas("the replicas of rest", seconds(120), |replicas| replicas == from).await?;
-            consumers.wait_ready(from).await?;
-            // The pause is random, so that the spikes come at any phase of periodic work.
-            tokio::time::sleep(Duration::from_millis(1_500 + random.below(2_000))).await;
-            let mark = audit::mark()?;
-            // From zero replicas, the first message crosses the threshold. From one replica, it takes more messages than one
-            // replica may have, plus the scaler's tolerance and the messages that the replica processes in the meantime.
-            consumers.send(if from == 0 { 1 } else { 2 * MESSAGES_PER_REPLICA }).await?;
-            let accepted = Timestamp::now();
-            if from > 0 {
-                consumers.send(4 * MESSAGES_PER_REPLICA).await?;
+    let mut running = Vec::new();
+    for (scaler, context, times) in lanes {
+        // From one replica, the backlog must outlast the interval of the HPA.
+        running.push((*scaler, &*context, scaler.begin(context, from, if from == 0 { "20ms" } else { "1s" }).await?, times));
+    }
+    // The autoscalers connect and read their queues.
+    tokio::time::sleep(seconds(10)).await;
+    for number in 0..spikes {
+        for (scaler, context, consumers, times) in &mut running {
+            // The HPA takes half a minute for a spike, so it gets one in five.
+            if from > 0 && *scaler != Scaler::Entente && number % 5 != 0 {
+                continue;
             }
-            let object = format!("{}/{WORK}", context.namespace);
-            let patched = async || audit::first_write_since(mark, &audit::operator_user(), "deployments/scale", &object);
-            let (patched, _) = wait_for("the patch of /scale", seconds(60), patched).await?;
-            let reaction = Duration::try_from(patched.duration_since(accepted)).unwrap_or_default();
-            took.push(reaction);
-            println!("{case} {}/{spikes}: {reaction:?}", number + 1);
+            // The pause is random, so that the spikes come at any phase of periodic work.
+            let pause = Duration::from_millis(random.below(1_000));
+            match spike(context, consumers, &scaler.user(from), from, pause).await {
+                Ok((took, processed)) => {
+                    println!("{}from {from}, {}/{spikes}: {took:?}", scaler.prefix(), number + 1);
+                    times.scaled.push(took);
+                    times.processed.extend(processed);
+                }
+                Err(error) => {
+                    times.failed += 1;
+                    println!("{}from {from}: {error:#}", scaler.prefix());
+                    ensure!(times.failed <= MAX_FAILED, "{} spikes failed", times.failed);
+                }
+            }
         }
-        Ok(())
+    }
+    Ok(())
+}
+
+/// Returns the time until `/scale` is written, and from zero replicas the time until the message is processed.
+async fn spike(
+    context: &TestContext,
+    consumers: &Consumers<'_>,
+    user: &str,
+    from: i32,
+    pause: Duration,
+) -> Result<(Duration, Option<Duration>)> {
+    consumers.wait_replicas("the replicas of rest", seconds(60), |replicas| replicas == from).await?;
+    consumers.wait_ready(from).await?;
+    let expected = i64::from(from);
+    wait_until("the other consumers have left", seconds(60), async || {
+        let queues = context.broker.admin.read_queues(&context.namespace).await?;
+        Ok(queues.get(WORK).and_then(|queue| queue.counts).is_some_and(|counts| counts.consumers == expected))
     })
-    .await;
-    took.sort();
-    if !took.is_empty() {
-        report_times(report, case, &took);
-        for (name, poll) in [("keda default", 30_000), ("keda tuned", 1_000)] {
-            report_keda(report, &format!("{name} {case}"), poll, from, random);
+    .await?;
+    let connection = context.broker.connect(&context.namespace).await?;
+    let mut sender = connection.sender(&address::queue(WORK)).await?;
+    tokio::time::sleep(pause).await;
+    let (mark, sent, begin) = (audit::mark()?, Timestamp::now(), Instant::now());
+    for number in 0..if from == 0 { 1 } else { 6 * MESSAGES_PER_REPLICA } {
+        sender.send(Outgoing::new(number.to_string(), "spike")).await?.accepted()?;
+    }
+    let object = format!("{}/{WORK}", context.namespace);
+    let written = async || audit::first_write_since(mark, user, "deployments/scale", &object);
+    let (written, _) = wait_for("the write of /scale", seconds(30), written).await?;
+    if from > 0 {
+        context.broker.delete(&format!("queues/{}/{WORK}/contents", context.namespace)).await?;
+    }
+    wait_until("all is processed", seconds(60), async || Ok(context.messages(WORK).await? == Some(0))).await?;
+    let processed = (from == 0).then(|| begin.elapsed());
+    connection.close().await?;
+    Ok((Duration::try_from(written.duration_since(sent))?, processed))
+}
+
+/// Returns p50, p95 and the maximum.
+fn millis(times: &[Duration]) -> Option<[f64; 3]> {
+    quantiles(times, [0.5, 0.95, 1.0]).map(|all| all.map(|time| time.as_secs_f64() * 1_000.0))
+}
+
+fn report_times(report: &mut Report, case: &str, times: &Times, keda: Option<[f64; 3]>) {
+    for (prefix, times) in [("", &times.scaled), ("processed_", &times.processed)] {
+        for (name, value) in ["p50", "p95", "max"].into_iter().zip(millis(times).into_iter().flatten()) {
+            report.add(case, &format!("{prefix}{name}_ms"), "ms", value, "");
         }
     }
-    outcome.context(case)
-}
-
-fn report_times(report: &mut Report, case: &str, sorted: &[Duration]) {
-    let millis = |share: f64| quantile(sorted, share).as_secs_f64() * 1_000.0;
-    report.add(case, "p50_ms", "ms", millis(0.50), "<= 1000");
-    report.add(case, "p95_ms", "ms", millis(0.95), "<= 2000");
-    report.add(case, "max_ms", "ms", millis(1.0), "<= 4000");
-}
-
-/// Calculates the reaction time of KEDA for spikes at random phases of its polling interval.
-fn report_keda(report: &mut Report, case: &str, poll: u64, from: i32, random: &mut SeededRandom) {
-    let mut took = Vec::new();
-    for _ in 0..10_000 {
-        // From zero, KEDA itself sets the first replica. From one, the HPA asks KEDA, which asks the broker.
-        let period = if from == 0 { poll } else { HPA_INTERVAL };
-        took.push(Duration::from_millis(random.below(period)));
+    if let Some((own, keda)) = millis(&times.scaled).zip(keda) {
+        report.add(case, "p50_ratio_to_keda", "", own[0] / keda[0], "<= 0.33");
+        report.add(case, "p95_ratio_to_keda", "", own[1] / keda[1], "<= 0.33");
     }
-    took.sort();
-    let millis = |share: f64| quantile(&took, share).as_secs_f64() * 1_000.0;
-    report.add(case, "p50_ms", "ms", millis(0.50), "by algorithm");
-    report.add(case, "p95_ms", "ms", millis(0.95), "by algorithm");
-    report.add(case, "max_ms", "ms", millis(1.0), "by algorithm");
+    report.add(case, "failed", "", f64::from(times.failed), "0");
 }

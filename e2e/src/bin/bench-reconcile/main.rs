@@ -34,9 +34,8 @@ struct Options {
 
 #[derive(Clone, Copy, ValueEnum)]
 enum Case {
-    /// The broker's own time for a queue.
-    Alone,
-    /// A Queue, from apply to Ready.
+    /// A Queue, from apply to Ready, in turns with the broker's own time for a queue.
+    #[value(alias = "alone")]
     One,
     /// Many Queues at once.
     Burst,
@@ -65,22 +64,18 @@ async fn measure(options: &Options, report: &mut Report) -> Result<()> {
     let chosen = if cases.is_empty() { Case::value_variants() } else { cases };
     for case in chosen {
         match case {
-            Case::Alone => {
-                with_test_context("bench-alone", async |context: &TestContext| {
-                    broker_alone::measure(context, tries, burst, report).await
-                })
-                .await?;
-            }
             Case::One => {
-                with_test_context("bench-one", async |context: &TestContext| {
+                broker_alone::with_baseline("bench-one", async |context, alone| {
                     operator::wait_leader(&context.cluster).await?;
-                    one_queue::measure(context, tries, report).await
+                    one_queue::measure(context, alone, tries, report).await
                 })
                 .await?;
             }
             Case::Burst => {
-                with_test_context("bench-burst", async |context: &TestContext| burst::measure(context, burst, report).await)
-                    .await?;
+                broker_alone::with_baseline("bench-burst", async |context, alone| {
+                    burst::measure(context, alone, burst, report).await
+                })
+                .await?;
             }
             Case::Restart => {
                 with_test_context("bench-restart", async |context: &TestContext| restart::measure(context, queues, report).await)
