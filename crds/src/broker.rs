@@ -12,7 +12,7 @@ use schemars::JsonSchema;
 use serde::{Deserialize, Serialize};
 
 use crate::queue::LocalRef;
-use crate::text::{ByteSize, DurationText};
+use crate::units::{ByteSize, DurationText};
 
 /// A replicated AMQP 1.0 broker.
 #[derive(CustomResource, Clone, Debug, PartialEq, Serialize, Deserialize, KubeSchema)]

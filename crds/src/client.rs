@@ -8,7 +8,7 @@ use serde::{Deserialize, Serialize};
 
 use crate::grant::Verb;
 use crate::queue::BrokerRef;
-use crate::text::DurationText;
+use crate::units::DurationText;
 
 /// A broker user with exactly the declared rights, and a Secret that tells a workload how to connect.
 #[derive(CustomResource, Clone, Debug, Default, PartialEq, Serialize, Deserialize, KubeSchema)]

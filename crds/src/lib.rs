@@ -15,8 +15,8 @@ pub mod queue;
 pub mod scaling;
 pub mod service_contract;
 pub mod subscription;
-pub mod text;
 pub mod topic;
+pub mod units;
 
 pub use broker::{Broker, BrokerSpec, BrokerStatus};
 pub use client::{Client, ClientSpec, ClientStatus};

@@ -7,7 +7,7 @@ use serde::{Deserialize, Serialize};
 
 use crate::grant::Grant;
 use crate::scaling::{Scaling, ScalingStatus};
-use crate::text::{ByteSize, DurationText};
+use crate::units::{ByteSize, DurationText};
 
 /// A queue on a Broker. The smallest one is `spec: {}`: replicated by Raft to at least two
 /// followers, refusing new messages rather than dropping old ones, with a dead-letter queue.

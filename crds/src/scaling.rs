@@ -7,7 +7,7 @@ use k8s_openapi::apimachinery::pkg::apis::meta::v1::Time;
 use kube::KubeSchema;
 use serde::{Deserialize, Serialize};
 
-use crate::text::DurationText;
+use crate::units::DurationText;
 
 /// Scales the consumers of a queue on its backlog and the trend of it.
 #[derive(Clone, Debug, PartialEq, Serialize, Deserialize, KubeSchema)]

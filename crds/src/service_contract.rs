@@ -7,7 +7,7 @@ use serde::{Deserialize, Serialize};
 
 use crate::grant::Grant;
 use crate::queue::BrokerRef;
-use crate::text::DurationText;
+use crate::units::DurationText;
 
 mod checks;
 mod refused;

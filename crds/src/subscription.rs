@@ -7,7 +7,7 @@ use std::collections::BTreeMap;
 
 use crate::queue::{Backlog, DeadLetter, DeletionPolicy, Overflow};
 use crate::scaling::{Scaling, ScalingStatus};
-use crate::text::{ByteSize, DurationText};
+use crate::units::{ByteSize, DurationText};
 
 /// A subscription to a Topic, or to a version of a ServiceContract. The smallest one is `spec: {topicRef: {name: …}}`: every message, in a replicated queue.
 #[derive(CustomResource, Clone, Debug, PartialEq, Serialize, Deserialize, KubeSchema)]

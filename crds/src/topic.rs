@@ -7,7 +7,7 @@ use serde::{Deserialize, Serialize};
 
 use crate::grant::Grant;
 use crate::queue::{BrokerRef, Tap};
-use crate::text::{ByteSize, DurationText};
+use crate::units::{ByteSize, DurationText};
 
 /// A topic on a Broker. The smallest one is `spec: {}`: a message that no Subscription matches is given back to its sender.
 #[derive(CustomResource, Clone, Debug, Default, PartialEq, Serialize, Deserialize, KubeSchema)]

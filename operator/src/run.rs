@@ -2,7 +2,7 @@
 
 use std::pin::pin;
 use std::sync::Arc;
-use std::time::{Duration, Instant};
+use std::time::Instant;
 
 use anyhow::Context;
 use axum::Router;
@@ -11,6 +11,7 @@ use kube::Client;
 use tokio::signal::unix::{SignalKind, signal};
 use tokio::sync::watch;
 
+use crate::controller::shutdown::SHUTDOWN_TIMEOUT;
 use crate::k8s::client;
 use crate::leader::Elector;
 use crate::manager;
@@ -18,9 +19,6 @@ use crate::metrics::Metrics;
 use crate::server::http::Readiness;
 use crate::server::{admission, documents, http};
 use crate::settings::RunSettings;
-
-/// The time that reconciles in progress have to finish when the operator stops.
-const SHUTDOWN_TIMEOUT: Duration = Duration::from_secs(15);
 
 /// How a run ended.
 #[derive(Debug)]

@@ -4,7 +4,7 @@ use std::net::SocketAddr;
 use std::time::Duration;
 
 use clap::{Args, Parser, Subcommand, ValueEnum};
-use entente_crds::text::DurationText;
+use entente_crds::units::DurationText;
 
 use crate::server::admission::{CertificateIssuer, ServiceNames};
 

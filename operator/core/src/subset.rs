@@ -10,7 +10,7 @@ use std::fmt::Write;
 use serde_json::{Map, Value};
 use sha2::{Digest, Sha256};
 
-use crate::quantity;
+use crate::k8s_quantity;
 
 /// Fields that contain quantities.
 const QUANTITY_FIELDS: [&str; 3] = ["requests", "limits", "sizeLimit"];
@@ -60,7 +60,8 @@ fn compare(desired: &Value, live: &Value, quantities: bool, path: &mut Vec<Strin
         (Value::Object(desired), Value::Object(live)) => compare_maps(desired, live, quantities, path),
         (Value::Array(desired), Value::Array(live)) => compare_lists(desired, live, quantities, path),
         (Value::String(desired), Value::String(live)) if quantities => {
-            desired != live && (quantity::nanos(desired).is_none() || quantity::nanos(desired) != quantity::nanos(live))
+            desired != live
+                && (k8s_quantity::nanos(desired).is_none() || k8s_quantity::nanos(desired) != k8s_quantity::nanos(live))
         }
         _ => desired != live,
     }

@@ -3,6 +3,7 @@
 use anyhow::{Context, Result, bail};
 use clap::Args;
 use entente_amqp::address;
+use entente_core::resource::TopologyResource;
 use entente_core::topology::names::{exchange_address, front_exchange};
 use entente_crds::{Queue, Subscription, Topic};
 use k8s_openapi::api::core::v1::ObjectReference;

@@ -1,7 +1,7 @@
 //! Simulates a queue, its consumers and the autoscaler, message by message. The time is simulated, and all random numbers
 //! come from a seed.
 //!
-//! A [`World`](world::World) is one run. Messages arrive as in a [`Trace`](trace::Trace). The queue delivers them with a
+//! A [`World`](world::World) is one run. Messages arrive as in a [`Trace`](load_traces::Trace). The queue delivers them with a
 //! prefetch limit. A [`Service`](random::Service) draws the time that each message takes. A [`Policy`](policy::Policy)
 //! reads the counts of the queue from time to time and changes the number of replicas. New replicas take time to start.
 //! The messages of a deleted replica return to the queue. The result is [`Metrics`](metrics::Metrics).
@@ -10,12 +10,12 @@
 //! outage, counter resets, and a downstream service with a limited throughput. Not simulated: the delay of the API server
 //! and the scheduler, a lack of nodes, and failing consumers.
 
+pub mod load_traces;
 pub mod metrics;
 pub mod plot;
 pub mod policy;
 pub mod random;
 pub mod suite;
-pub mod trace;
 pub mod world;
 
 /// Settings of all runs.

@@ -6,6 +6,7 @@ use std::sync::{Arc, Mutex};
 
 use entente_core::autoscaler::Config;
 
+use crate::load_traces::Trace;
 use crate::metrics::Metrics;
 use crate::policy::aws::Aws;
 use crate::policy::entente::Entente;
@@ -14,7 +15,6 @@ use crate::policy::keda::Keda;
 use crate::policy::{Kind, Policy};
 use crate::random::{Random, Service};
 use crate::setting::{MAX_REPLICAS, OBJECTIVE_SECONDS, SERVICE_SECONDS};
-use crate::trace::Trace;
 use crate::world::World;
 
 /// The compared prefetch limits.

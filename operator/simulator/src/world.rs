@@ -4,11 +4,11 @@ use crate::policy::QueueMetrics;
 use std::cmp::Ordering;
 use std::collections::{BinaryHeap, VecDeque};
 
+use crate::load_traces::Trace;
 use crate::metrics::{Metrics, Record};
 use crate::policy::{Policy, View};
 use crate::random::{Random, Service};
 use crate::setting::{MAX_REPLICAS, REFRESH_SECONDS, SERVICE_SECONDS};
-use crate::trace::Trace;
 
 #[derive(Debug, Default)]
 struct Pod {

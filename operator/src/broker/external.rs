@@ -12,7 +12,8 @@ use entente_crds::condition::types;
 
 use super::context::Scope;
 use super::observe::PROBE_TIMEOUT;
-use super::outcome::{Error, LATER, Outcome, SOON};
+use super::outcome::{Error, Outcome};
+use super::requeue_intervals::{LATER, SOON};
 use super::status;
 
 /// Requeue delay while a person has to fix something that is not watched: a Secret, a user, a plugin.

@@ -1,7 +1,6 @@
 //! The Broker controller: creates the nodes of a Broker, maintains them, and writes the status.
 
 mod ca_rotation;
-mod certificate;
 pub mod context;
 pub mod controller;
 pub mod events;
@@ -13,10 +12,12 @@ pub mod observe;
 pub mod outcome;
 mod owned_secret;
 pub mod reconcile;
+mod requeue_intervals;
 pub mod resources;
 pub mod secrets;
 pub mod served_namespaces;
 pub mod status;
+mod tls_secret;
 pub mod volumes;
 
 pub use context::{BrokerContext, BrokerSettings};

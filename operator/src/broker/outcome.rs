@@ -9,11 +9,6 @@ use crate::certificates::CertificateError;
 use crate::k8s::apply::ApplyError;
 use crate::random_text::NoRandomness;
 
-/// Requeue delay of a Broker that is about to become ready, or that did not answer.
-pub const SOON: Duration = Duration::from_secs(1);
-/// Requeue delay of a Broker that is ready, or that a person has to fix.
-pub const LATER: Duration = Duration::from_secs(15);
-
 /// The result of a reconcile that did not fail.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub struct Outcome {

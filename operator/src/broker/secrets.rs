@@ -7,9 +7,9 @@ use jiff::Timestamp;
 use k8s_openapi::api::core::v1::Secret;
 use kube::{Client, ResourceExt};
 
-use super::certificate;
 use super::outcome::Stop;
 use super::owned_secret::{overwrite, read};
+use super::tls_secret;
 use crate::k8s::apply;
 use crate::random_text::random_text;
 
@@ -37,7 +37,7 @@ pub async fn ensure(
     if read(client, identity, &names::cookie_secret(identity.name)).await?.is_none() {
         apply::create(client, identity, &secrets::cookie(identity, &random_text()?)).await?;
     }
-    let certificate_expiry = certificate::ensure(client, broker, identity, cluster_domain, now).await?;
+    let certificate_expiry = tls_secret::ensure(client, broker, identity, cluster_domain, now).await?;
     Ok(Secrets { admin_uid: admin.uid().unwrap_or_default(), certificate_expiry })
 }
 

@@ -11,7 +11,8 @@ use entente_crds::{Broker, BrokerStatus};
 use kube::api::{Api, Patch};
 
 use super::context::Scope;
-use super::outcome::{Error, LATER, Outcome, SOON};
+use super::outcome::{Error, Outcome};
+use super::requeue_intervals::{LATER, SOON};
 use super::{events, maintenance};
 use crate::k8s::client;
 

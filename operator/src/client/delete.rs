@@ -26,7 +26,7 @@ use super::reconcile::Error;
 use crate::controller::{events, finalizer, status};
 use crate::rabbitmq::{BrokerError, ConnectionPool, NoConnection};
 use crate::topology::delete::lacks_credentials;
-use crate::topology::reconcile::OUTAGE_REQUEUE;
+use crate::topology::requeue_intervals::OUTAGE_REQUEUE;
 
 /// The time between two attempts for a Client that no longer exists.
 const PAUSE: Duration = Duration::from_secs(2);

@@ -40,7 +40,8 @@ use crate::k8s::client;
 use crate::rabbitmq::BrokerConnection;
 use crate::rabbitmq::virtual_host::VirtualHostCache;
 use crate::topology::locate::Location;
-use crate::topology::reconcile::{OUTAGE_REQUEUE, no_connection_outcome, unreachable_outcome};
+use crate::topology::reconcile::{no_connection_outcome, unreachable_outcome};
+use crate::topology::requeue_intervals::OUTAGE_REQUEUE;
 
 /// Requeue after this time where something outside the operator must happen first.
 pub const WAIT: Duration = Duration::from_secs(2);

@@ -17,7 +17,8 @@ use super::revoke_permissions::revoke;
 use crate::controller::{contract_notices, finalizer, status};
 use crate::rabbitmq::BrokerError;
 use crate::topology::locate::Location;
-use crate::topology::reconcile::{OUTAGE_REQUEUE, is_ready};
+use crate::topology::reconcile::is_ready;
+use crate::topology::requeue_intervals::OUTAGE_REQUEUE;
 
 /// Why a reconcile ends before its last step.
 pub enum Stop {

@@ -9,7 +9,7 @@ use jiff::Timestamp;
 use kube::ResourceExt;
 use kube::runtime::controller::Action;
 
-use super::{ContractContext, assurances, checks, dependents, notices};
+use super::{ContractContext, assurances, checks, dependents, events_and_metrics};
 use crate::controller::{finalizer, status};
 use crate::topology;
 use crate::topology::reconcile::Error;
@@ -47,7 +47,7 @@ async fn forget(contract: &ServiceContract, ctx: &ContractContext) {
     ctx.comparisons.forget(&uid);
     ctx.clock_jumps.forget(&uid);
     ctx.topology.connections.version_refusals.take(contract);
-    notices::remove_metrics(&ctx.topology, contract);
+    events_and_metrics::remove_metrics(&ctx.topology, contract);
     assurances::forget(ctx, contract).await;
     checks::forget(ctx, contract).await;
 }

@@ -18,7 +18,7 @@ mod comparison;
 mod context;
 mod delete;
 pub mod dependents;
-pub mod notices;
+pub mod events_and_metrics;
 mod probes;
 mod reconcile;
 mod refused_clients;

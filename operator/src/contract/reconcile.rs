@@ -14,9 +14,10 @@ use jiff::SignedDuration;
 use kube::ResourceExt;
 use kube::runtime::controller::Action;
 
-use super::{ContractContext, assurances, checks, delete, notices, refused_clients, usage};
+use super::{ContractContext, assurances, checks, delete, events_and_metrics, refused_clients, usage};
 use crate::controller::status;
-use crate::topology::reconcile::{self as topology, Error, OUTAGE_REQUEUE};
+use crate::topology::reconcile::{self as topology, Error};
+use crate::topology::requeue_intervals::OUTAGE_REQUEUE;
 
 /// How often a contract is reconciled while a version is about to be retired, or while the use of a version cannot be read.
 const SOON: Duration = Duration::from_secs(10);
@@ -77,11 +78,11 @@ async fn advance_versions(
     ctx.clock_jumps.store(&uid, clocks);
 
     // Publish what changed.
-    notices::publish_refusals(&ctx.topology, contract, &status.versions, &refusals);
-    notices::publish_transitions(&ctx.topology, contract, &decided.transitions);
-    notices::publish_brownouts(&ctx.topology, contract, &last.versions, &status.versions);
+    events_and_metrics::publish_refusals(&ctx.topology, contract, &status.versions, &refusals);
+    events_and_metrics::publish_transitions(&ctx.topology, contract, &decided.transitions);
+    events_and_metrics::publish_brownouts(&ctx.topology, contract, &last.versions, &status.versions);
     checks::publish_violations(&ctx.topology, contract, &last.versions, &status.versions);
-    notices::set_metrics(&ctx.topology, &ctx.topology.last_statuses.with_last_status(contract), now);
+    events_and_metrics::set_metrics(&ctx.topology, &ctx.topology.last_statuses.with_last_status(contract), now);
     Ok(decided.requeue_after)
 }
 

@@ -2,7 +2,7 @@
 
 use entente_core::broker_selection::Requester;
 use entente_core::contract::brownouts::notices as brownouts;
-use entente_core::contract::deprecation_notice::{self, notice};
+use entente_core::contract::dependent_conditions::{self, notice};
 use entente_core::contract::reference::Reference;
 use entente_core::grants::admits;
 use entente_crds::grant::Verb;
@@ -33,6 +33,6 @@ pub fn set_conditions(
         deprecations.extend(notice(&reference, &contract));
         brownout_notices.extend(brownouts::notice(&reference, &contract, now));
     }
-    deprecation_notice::set_condition(conditions, deprecations, generation, now);
+    dependent_conditions::set_condition(conditions, deprecations, generation, now);
     brownouts::set_condition(conditions, brownout_notices, generation, now);
 }

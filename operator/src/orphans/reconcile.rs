@@ -17,7 +17,7 @@ use kube::{Client, ResourceExt};
 use super::context::OrphanController;
 use super::{deletion, status};
 use crate::rabbitmq::BrokerConnection;
-use crate::topology::message_counts;
+use crate::topology::fresh_counts;
 
 /// Delay until the next reconcile while a large orphan is being deleted.
 const DURING_DELETION: Duration = Duration::from_secs(1);
@@ -112,8 +112,8 @@ async fn delete_if_vacant(client: &Client, connection: &BrokerConnection, broker
     let virtual_host = connection.virtual_host(name);
     connection.ensure_users_read(USERS_AGE).await?;
     // The counts of streams are published last.
-    let delay = message_counts::count_delay(broker, &[QueueKind::Stream]);
-    let observed = message_counts::read(connection, &virtual_host, None, |_| true, Some(delay)).await?;
+    let delay = fresh_counts::count_delay(broker, &[QueueKind::Stream]);
+    let observed = fresh_counts::read(connection, &virtual_host, None, |_| true, Some(delay)).await?;
     let is_vacant = observed.is_some_and(|observed| connection.users.inspect(|users| is_vacant(name, &observed, users)));
     if !is_vacant || Api::<Namespace>::all(client.clone()).get_metadata_opt(name).await?.is_some() {
         connection.forget_virtual_host(name);

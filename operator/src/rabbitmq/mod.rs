@@ -25,6 +25,7 @@ pub mod events;
 pub mod external;
 pub mod observer;
 pub mod own_writes;
+mod poll_intervals;
 pub mod pool;
 pub mod probe;
 pub mod queue_depths;

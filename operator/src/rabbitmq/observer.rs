@@ -19,30 +19,16 @@ use super::connection::BrokerConnection;
 use super::debounce::Debounce;
 use super::event_batches::{Batch, EventBatches};
 use super::events::{self, EventMessage};
+use super::poll_intervals::{
+    COUNT_REFUSALS_AFTER, COUNT_REFUSALS_EVERY, COUNTS_EVERY, COUNTS_EVERY_WHILE_BUSY, GATHER_USERS, LONGEST_USERS_REST,
+    REQUEUED_AT_ONCE, SHARE,
+};
 use super::pool::ObserverSettings;
 use super::requeue::Requeuer;
 use super::version_refusals::VersionRefusals;
 use super::virtual_host::VirtualHostCache;
 use crate::foreground::Foreground;
 use crate::metrics::Metrics;
-
-/// Time between two reads of the counts of messages and consumers. The broker's own counts are no fresher.
-const COUNTS_EVERY: Duration = Duration::from_secs(5);
-/// Time between two reads of the counts while objects wait for the operator.
-const COUNTS_EVERY_WHILE_BUSY: Duration = Duration::from_secs(20);
-/// Limits periodic reads to one twentieth of the time, however much there is to read.
-const SHARE: u32 = 20;
-/// Limit of objects that are requeued at one read because only their counts changed: a status is no live feed.
-const REQUEUED_AT_ONCE: usize = 100;
-/// How long changes of users are gathered before a read: the creation of one Client causes several.
-const GATHER_USERS: Duration = Duration::from_millis(300);
-/// Longest pause after a read of the users. A permission that was granted behind Entente's back lasts no longer,
-/// however slow the broker is.
-const LONGEST_USERS_REST: Duration = Duration::from_secs(15);
-/// How soon after refused access its `ServiceContract` is requeued, and how long after that the next time. Without this limit,
-/// a client that retries would have statuses written over and over.
-const COUNT_REFUSALS_AFTER: Duration = Duration::from_secs(1);
-const COUNT_REFUSALS_EVERY: Duration = Duration::from_secs(30);
 
 /// The task that observes one Broker.
 #[derive(Debug)]

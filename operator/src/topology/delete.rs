@@ -31,9 +31,10 @@ use kube::runtime::events::EventType;
 use serde_json::json;
 
 use super::context::Context;
+use super::fresh_counts;
 use super::locate::{Location, TopologyController};
-use super::message_counts;
-use super::reconcile::{Error, OUTAGE_REQUEUE, revoke_access};
+use super::reconcile::{Error, revoke_access};
+use super::requeue_intervals::OUTAGE_REQUEUE;
 use crate::controller::{events, finalizer, status};
 use crate::rabbitmq::virtual_host::VirtualHostCache;
 use crate::rabbitmq::{BrokerConnection, BrokerError, NoConnection};
@@ -104,7 +105,7 @@ async fn delete<K: TopologyController>(
     let owner = Owner::of_queue(&queue_name);
     let is_own = |queue: &str| owner.is_some() && Owner::of_queue(queue) == owner;
     // Reads the virtual host again whatever the deletion policy is: a former leader may have declared queues since the last read.
-    let observed = message_counts::read(connection, virtual_host, owner.as_ref(), is_own, None).await?.unwrap_or_default();
+    let observed = fresh_counts::read(connection, virtual_host, owner.as_ref(), is_own, None).await?.unwrap_or_default();
     if !observed.tags.contains(&owner_tag(&connection.uid)) {
         // The virtual host is deleted or was never owned by this Broker, so it has nothing of this object (invariant I2).
         return Ok(retained(ctx, object, "its virtual host is not there or not ours; nothing was deleted").await);
@@ -127,12 +128,12 @@ async fn delete<K: TopologyController>(
         // A classic queue drops a dead-lettered message a moment before the message arrives in its next queue. Only a second
         // read finds it.
         let reads = if kinds.contains(&QueueKind::Classic) { 2 } else { 1 };
-        let delay = message_counts::count_delay(broker, &kinds);
+        let delay = fresh_counts::count_delay(broker, &kinds);
         let close_and_check = async {
             close(connection, virtual_host, object, &kinds, &exchange_deletions).await?;
             for _ in 0..reads {
                 tokio::time::sleep(TRANSIT).await;
-                let observed = message_counts::read(connection, virtual_host, owner.as_ref(), is_own, Some(delay)).await?;
+                let observed = fresh_counts::read(connection, virtual_host, owner.as_ref(), is_own, Some(delay)).await?;
                 if !matches!(observed.map(|observed| decide(object, &observed)), Some(Decision::Delete { .. })) {
                     return Ok::<_, BrokerError>(false);
                 }

@@ -6,10 +6,11 @@
 
 pub mod context;
 pub mod delete;
+pub mod fresh_counts;
 pub mod locate;
-pub mod message_counts;
 pub mod partitions;
 pub mod reconcile;
+pub mod requeue_intervals;
 
 pub use context::Context;
 pub use locate::TopologyController;

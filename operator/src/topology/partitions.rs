@@ -16,7 +16,7 @@ use entente_core::topology::observed::ObservedVirtualHost;
 use entente_core::topology::plan::Plan;
 use entente_crds::Broker;
 
-use super::message_counts;
+use super::fresh_counts;
 use crate::rabbitmq::virtual_host::VirtualHostCache;
 use crate::rabbitmq::{BrokerConnection, BrokerError};
 
@@ -42,7 +42,7 @@ pub async fn add_partitions(
     desired: &Desired,
 ) -> Result<Added, BrokerError> {
     let kinds: Vec<QueueKind> = desired.queues.iter().map(|queue| queue.kind).collect();
-    add_partitions_after(connection, virtual_host, desired, message_counts::count_delay(broker, &kinds)).await
+    add_partitions_after(connection, virtual_host, desired, fresh_counts::count_delay(broker, &kinds)).await
 }
 
 /// Does the same with a given `delay`, after which RabbitMQ has published new counts.
@@ -60,7 +60,7 @@ async fn add_partitions_after(
         return Ok(Added::Waiting);
     }
     let is_partition = |queue: &str| desired.rings.iter().any(|ring| ring.queues.iter().any(|name| name == queue));
-    let observed = message_counts::read(connection, virtual_host, None, is_partition, Some(delay)).await?;
+    let observed = fresh_counts::read(connection, virtual_host, None, is_partition, Some(delay)).await?;
     let State::Empty(plan) = state(observed.as_ref(), desired) else { return Ok(Added::Waiting) };
     connection.execute(virtual_host, &plan).await?;
     Ok(Added::Done)

@@ -25,7 +25,8 @@ use tokio::sync::MutexGuard;
 use super::context::Context;
 use super::locate::{Location, TopologyController};
 use super::partitions::{Added, add_partitions};
-use super::{delete, message_counts, partitions};
+use super::requeue_intervals::{HOLD_BACK, MAX_HOLD_BACK, OUTAGE_REQUEUE, REPLAY_PROGRESS, RESYNC, WAIT};
+use super::{delete, fresh_counts, partitions};
 use crate::controller::missed_finalizer::clean_up;
 use crate::controller::reconciler::Retryable;
 use crate::controller::{finalizer, status};
@@ -33,19 +34,6 @@ use crate::foreground::ForegroundWork;
 use crate::k8s::client;
 use crate::rabbitmq::virtual_host::VirtualHostCache;
 use crate::rabbitmq::{BrokerConnection, BrokerError, NoConnection};
-
-/// The interval at which an object is reconciled without a change, for what the watches cannot report.
-const RESYNC: Duration = Duration::from_mins(5);
-/// The requeue time while something else must happen first, such as the creation of another object.
-const WAIT: Duration = Duration::from_secs(5);
-/// The requeue time while the broker does not answer. Short, as the circuit breaker keeps these reconciles away from the broker.
-pub const OUTAGE_REQUEUE: Duration = Duration::from_secs(2);
-/// The interval at which the status reports the progress of a replay.
-const REPLAY_PROGRESS: Duration = Duration::from_secs(1);
-/// The requeue time of background work during foreground work.
-const HOLD_BACK: Duration = Duration::from_secs(1);
-/// The age of an object from which its background work is no longer held back.
-const MAX_HOLD_BACK: Duration = Duration::from_secs(30);
 
 /// A write to the API server failed. The reconcile is repeated.
 #[derive(Debug, thiserror::Error)]
@@ -382,9 +370,9 @@ impl<'a, K: TopologyController> Reconciliation<'a, K> {
             let kind = self
                 .virtual_host
                 .inspect(|observed| observed.and_then(|observed| observed.queues.get(&name)).map(|queue| queue.kind));
-            let delay = message_counts::count_delay(self.broker, kind.as_slice());
+            let delay = fresh_counts::count_delay(self.broker, kind.as_slice());
             let observed =
-                message_counts::read(self.connection, self.virtual_host, None, |queue| queue == name, Some(delay)).await?;
+                fresh_counts::read(self.connection, self.virtual_host, None, |queue| queue == name, Some(delay)).await?;
             if observed.is_some_and(|observed| message_count(&name, &observed) == Some(0)) {
                 self.connection.execute(self.virtual_host, &Plan::of(Change::DeleteQueue { name })).await?;
             }

@@ -4,7 +4,7 @@ use std::collections::BTreeSet;
 use std::sync::Arc;
 
 use entente_crds::scaling::{Behavior, Scaling, Schedule as Declared, TargetRef};
-use entente_crds::text::DurationText;
+use entente_crds::units::DurationText;
 use jiff::Timestamp;
 
 use super::decision::HeldBack;

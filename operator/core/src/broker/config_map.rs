@@ -37,7 +37,7 @@ mod tests {
     use super::*;
     use crate::broker::testing::{broker, inputs};
     use entente_crds::BrokerSpec;
-    use entente_crds::text::DurationText;
+    use entente_crds::units::DurationText;
 
     fn hash(change: impl FnOnce(&mut BrokerSpec)) -> String {
         let main = broker("main", "messaging", change);

@@ -7,7 +7,7 @@ use entente_crds::Broker;
 
 use super::names::{self, Identity, ports};
 use super::{Inputs, additional_config, resources};
-use crate::quantity;
+use crate::k8s_quantity;
 
 const MEBIBYTE: i128 = 1 << 20;
 const GIBIBYTE: i128 = 1 << 30;
@@ -189,7 +189,7 @@ fn sizes(settings: &mut Settings, broker: &Broker, storage: &str) {
 /// Returns the number of free bytes below which RabbitMQ blocks publishers. The number depends on the size with which
 /// the volumes were created, so that nodes need not restart when the volumes grow.
 fn disk_free_limit(storage: &str) -> i128 {
-    let size = quantity::units(storage).unwrap_or(4 * GIBIBYTE);
+    let size = k8s_quantity::units(storage).unwrap_or(4 * GIBIBYTE);
     (size / 4).min(GIBIBYTE)
 }
 

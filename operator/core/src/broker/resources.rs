@@ -6,7 +6,7 @@ use entente_crds::Broker;
 use k8s_openapi::api::core::v1::ResourceRequirements;
 use k8s_openapi::apimachinery::pkg::api::resource::Quantity;
 
-use crate::quantity;
+use crate::k8s_quantity;
 
 /// Returns the resources of the container: either the declared ones or the documented defaults. The two are not
 /// mixed: a Broker that declares only requests gets no limits.
@@ -27,7 +27,7 @@ pub fn requirements(broker: &Broker) -> ResourceRequirements {
 pub fn memory_limit(broker: &Broker) -> Option<i128> {
     let requirements = requirements(broker);
     let limit = requirements.limits.as_ref()?.get("memory")?;
-    quantity::units(&limit.0).filter(|bytes| *bytes > 0)
+    k8s_quantity::units(&limit.0).filter(|bytes| *bytes > 0)
 }
 
 #[cfg(test)]

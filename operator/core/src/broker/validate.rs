@@ -7,13 +7,13 @@ use std::fmt::Display;
 
 use entente_crds::broker::{BrokerSpec, NamespacesFrom, TlsMode};
 use entente_crds::condition::reasons;
-use entente_crds::text::DurationText;
+use entente_crds::units::DurationText;
 use entente_crds::{Broker, broker};
 use k8s_openapi::api::apps::v1::StatefulSet;
 
 use super::names::identity;
 use super::{additional_config, rabbitmq_conf, stateful_set};
-use crate::quantity;
+use crate::k8s_quantity;
 
 const NAME_LIMIT: usize = 40;
 const IMAGE_LIMIT: usize = 512;
@@ -106,7 +106,7 @@ pub fn validate_change(broker: &Broker, live: &StatefulSet) -> Result<(), NotRea
         ));
     }
     if let Some(size) = stateful_set::storage_of(live)
-        && quantity::nanos(&spec.storage.size) < quantity::nanos(size)
+        && k8s_quantity::nanos(&spec.storage.size) < k8s_quantity::nanos(size)
     {
         problems.add(format!("storage.size can only grow (it is {size}): volumes do not shrink"));
     }
@@ -120,7 +120,7 @@ fn validate_storage(storage: &broker::Storage, problems: &mut Problems) {
         && !digits.is_empty()
         && digits.chars().all(|c| c.is_ascii_digit())
         && STORAGE_SUFFIXES.contains(&&size[digits.len()..])
-        && quantity::units(size).is_some_and(|bytes| bytes > 0);
+        && k8s_quantity::units(size).is_some_and(|bytes| bytes > 0);
     if !is_valid {
         problems.add(format!("storage.size {size:?} is not a size such as 512Mi or 10Gi"));
     }
@@ -136,7 +136,7 @@ fn validate_limits(limits: &broker::Limits, problems: &mut Problems) {
             problems.add(format!("limits.{name} is between 0 and 1000000"));
         }
     }
-    if let Some(Err(error)) = bytes.as_ref().map(entente_crds::text::ByteSize::as_bytes) {
+    if let Some(Err(error)) = bytes.as_ref().map(entente_crds::units::ByteSize::as_bytes) {
         problems.add(format!("limits.bytes: {error}"));
     }
 }
@@ -176,7 +176,7 @@ mod tests {
     use crate::broker::names::identity;
     use crate::broker::testing::{broker, inputs};
     use entente_crds::queue::LocalRef;
-    use entente_crds::text::ByteSize;
+    use entente_crds::units::ByteSize;
     use k8s_openapi::api::core::v1::Toleration;
     use k8s_openapi::apimachinery::pkg::apis::meta::v1::LabelSelector;
 

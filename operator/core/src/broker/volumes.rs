@@ -9,7 +9,7 @@ use serde_json::{Value, json};
 
 use super::names;
 use super::names::Identity;
-use crate::quantity;
+use crate::k8s_quantity;
 
 /// Seconds after which the operator tries again to grow a volume whose growth was refused. A change of the Broker
 /// ends the pause at once.
@@ -33,7 +33,7 @@ pub struct NotGrown {
 
 /// Returns the names of the data claims whose request must be raised. Only a bound claim can grow.
 pub fn to_grow(broker: &Broker, claims: &[PersistentVolumeClaim]) -> Vec<String> {
-    let desired_size = quantity::nanos(&broker.spec.storage.size);
+    let desired_size = k8s_quantity::nanos(&broker.spec.storage.size);
     let declared = claims_of(broker, claims).filter(|claim| is_bound(claim) && requested(claim) < desired_size);
     declared.filter_map(|claim| claim.metadata.name.clone()).collect()
 }
@@ -41,7 +41,7 @@ pub fn to_grow(broker: &Broker, claims: &[PersistentVolumeClaim]) -> Vec<String>
 /// Returns a problem for the first volume that was asked to grow to the declared size and is still smaller.
 pub fn unfinished_growth(broker: &Broker, claims: &[PersistentVolumeClaim]) -> Option<NotGrown> {
     let size = &broker.spec.storage.size;
-    let desired_size = quantity::nanos(size);
+    let desired_size = k8s_quantity::nanos(size);
     let smaller =
         |claim: &&PersistentVolumeClaim| is_bound(claim) && requested(claim) >= desired_size && capacity(claim) < desired_size;
     let claim = claims_of(broker, claims).find(smaller)?;
@@ -100,11 +100,11 @@ fn is_bound(claim: &PersistentVolumeClaim) -> bool {
 
 fn requested(claim: &PersistentVolumeClaim) -> Option<i128> {
     let requests = claim.spec.as_ref()?.resources.as_ref()?.requests.as_ref()?;
-    quantity::nanos(&requests.get("storage")?.0)
+    k8s_quantity::nanos(&requests.get("storage")?.0)
 }
 
 fn capacity(claim: &PersistentVolumeClaim) -> Option<i128> {
-    quantity::nanos(&claim.status.as_ref()?.capacity.as_ref()?.get("storage")?.0)
+    k8s_quantity::nanos(&claim.status.as_ref()?.capacity.as_ref()?.get("storage")?.0)
 }
 
 #[cfg(test)]

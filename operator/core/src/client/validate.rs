@@ -9,7 +9,7 @@ use std::time::Duration;
 use entente_crds::Client;
 use entente_crds::client::{Access, ClientSpec, MqttTopics, ObjectRef, Rotation};
 use entente_crds::grant::Verb;
-use entente_crds::text::DurationText;
+use entente_crds::units::DurationText;
 
 use super::mqtt_topics::{TopicRights, expression};
 use crate::contract::reference::Reference;

@@ -4,7 +4,7 @@ use entente_crds::service_contract::{
     Action as DeclaredAction, Compatibility, DesiredState, Lifecycle, Policy as DeclaredPolicy, SchemaFormat, Version,
     VersionState, VersionStatus,
 };
-use entente_crds::text::{DurationText, TextError};
+use entente_crds::units::{DurationText, TextError};
 use jiff::{SignedDuration, Timestamp};
 use k8s_openapi::apimachinery::pkg::apis::meta::v1::Time;
 

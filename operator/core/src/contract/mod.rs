@@ -8,7 +8,7 @@
 //! - [`brownouts`]: short rehearsals of a version's retirement.
 //! - [`desired`]: the broker objects of a contract.
 //! - [`usage`], [`refused_clients`]: who uses a version, and whom the broker refused access to one.
-//! - [`reference`](mod@reference), [`deprecation_notice`]: dependents of a contract, and the conditions that warn them.
+//! - [`reference`](mod@reference), [`dependent_conditions`]: dependents of a contract, and the conditions that warn them.
 //! - [`assurances`]: measurements by probes.
 //! - [`checks`]: checks of messages against the schemas.
 
@@ -19,7 +19,7 @@ pub mod checks;
 pub mod compatibility;
 pub mod config_maps;
 pub mod convert;
-pub mod deprecation_notice;
+pub mod dependent_conditions;
 pub mod desired;
 pub mod documents;
 pub mod lifecycle;

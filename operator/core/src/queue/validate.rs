@@ -5,7 +5,7 @@
 
 use entente_crds::Queue;
 use entente_crds::queue::{DeadLetter, DeletionPolicy, Grow, Overflow, Partitions, QueueSpec, QueueType};
-use entente_crds::text::{ByteSize, DurationText, TextError};
+use entente_crds::units::{ByteSize, DurationText, TextError};
 
 use crate::autoscaler::{Caps, Config};
 use crate::resource::{NotReady, TopologyResource, check_topology_name, error_if_any};

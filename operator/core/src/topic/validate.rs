@@ -1,8 +1,8 @@
 //! Rules for the spec of a Topic.
 
 use entente_crds::Topic;
-use entente_crds::text::{ByteSize, DurationText, TextError};
 use entente_crds::topic::{Retention, TopicSpec, Unrouted};
+use entente_crds::units::{ByteSize, DurationText, TextError};
 
 use crate::resource::{NotReady, check_topology_name, error_if_any};
 use crate::taps::{self, Tap};

@@ -3,7 +3,7 @@
 use std::time::Duration;
 
 use entente_crds::service_contract::{Assurances, AssurancesStatus, Measured};
-use entente_crds::text::DurationText;
+use entente_crds::units::DurationText;
 use jiff::{SignedDuration, Timestamp};
 use k8s_openapi::apimachinery::pkg::apis::meta::v1::Time;
 

@@ -39,7 +39,7 @@ fn info(offer: &Offer<'_>) -> Value {
     lines.extend(offer.versions.iter().map(|offered| format!("- {}: {}", offered.name(), offered.description())));
     let mut info = json!({"title": offer.name, "version": newest, "description": lines.join("\n"), "x-owner": offer.spec.owner});
     if let Some(Assurances { availability, latency_p99, rpo, rto }) = &offer.spec.assurances {
-        let text = |duration: &Option<entente_crds::text::DurationText>| duration.as_ref().map(|duration| duration.0.clone());
+        let text = |duration: &Option<entente_crds::units::DurationText>| duration.as_ref().map(|duration| duration.0.clone());
         let all =
             [("availability", availability.clone()), ("latencyP99", text(latency_p99)), ("rpo", text(rpo)), ("rto", text(rto))];
         let given = all.into_iter().filter_map(|(name, value)| Some((name.to_owned(), Value::from(value?))));

@@ -264,9 +264,9 @@ fn only_what_changes_is_judged() {
 fn a_shorter_notice_is_for_later() {
     let before = contract(&[deprecated("v1", V1, "2027-01-01T00:00:00Z"), version("v2", "Active", V2)]);
     let mut after = before.clone();
-    after.spec.lifecycle.minimum_deprecation_notice = entente_crds::text::DurationText("1d".into());
+    after.spec.lifecycle.minimum_deprecation_notice = entente_crds::units::DurationText("1d".into());
     assert_eq!(judged(Some(&before), &after).warnings().len(), 1);
-    after.spec.lifecycle.minimum_deprecation_notice = entente_crds::text::DurationText("99999d".into());
+    after.spec.lifecycle.minimum_deprecation_notice = entente_crds::units::DurationText("99999d".into());
     assert!(refused(Some(&before), &after).contains("minimumDeprecationNotice: at most 3650d"));
     after.spec.lifecycle = serde_json::from_value(json!({"brownouts": [{"beforeSunset": "1h", "lasts": "2h"}]})).unwrap();
     assert!(refused(Some(&before), &after).contains("brownouts"));

@@ -8,8 +8,8 @@ use std::path::PathBuf;
 
 use anyhow::{Context, Result};
 use clap::Parser;
+use entente_simulator::load_traces::{NAMES, Trace};
 use entente_simulator::suite::{self, Case, Plan};
-use entente_simulator::trace::{NAMES, Trace};
 use entente_simulator::{plot, setting};
 
 /// Compares autoscalers in simulated time.

@@ -4,7 +4,8 @@ use entente_crds::condition::reasons;
 use serde_json::json;
 
 use super::world::{BROKER, World};
-use crate::broker::outcome::{LATER, Outcome, SOON};
+use crate::broker::outcome::Outcome;
+use crate::broker::requeue_intervals::{LATER, SOON};
 
 #[tokio::test]
 async fn of_an_external_broker_nothing_is_made() {

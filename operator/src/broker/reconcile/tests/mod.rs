@@ -1,5 +1,5 @@
 mod external;
+mod maintenance;
 mod objects;
 mod secrets;
-mod work;
 mod world;

@@ -6,8 +6,9 @@ use entente_crds::meta::PAUSED_ANNOTATION;
 use serde_json::json;
 
 use super::world::{BROKER, CORE, SET, World};
-use crate::broker::outcome::{LATER, Outcome, SOON};
+use crate::broker::outcome::Outcome;
 use crate::broker::reconcile::reconcile;
+use crate::broker::requeue_intervals::{LATER, SOON};
 use crate::broker::{BrokerSettings, ServedNamespaces};
 
 #[tokio::test]

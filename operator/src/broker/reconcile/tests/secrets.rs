@@ -4,7 +4,8 @@ use entente_core::broker::secrets as contents;
 use serde_json::json;
 
 use super::world::{BROKER, CORE, SET, World};
-use crate::broker::outcome::{LATER, Outcome};
+use crate::broker::outcome::Outcome;
+use crate::broker::requeue_intervals::LATER;
 
 #[tokio::test]
 async fn i2_a_secret_in_the_way_is_a_conflict_and_stays() {
