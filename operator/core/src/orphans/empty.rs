@@ -1,7 +1,7 @@
 //! Finds orphans that can be deleted early, because nothing in them could be missed.
 
 use crate::client::users::{ObservedUser, ObservedUsers};
-use crate::topology::default_policies::shared_policies;
+use crate::topology::default_policies::{dotted_dead_letter_policy, shared_policies};
 use crate::topology::observed::{ObservedQueue, ObservedVirtualHost};
 use crate::topology::owner::Owner;
 use crate::topology::reserved_names::is_derived;
@@ -23,7 +23,7 @@ pub fn is_vacant(name: &str, observed: &ObservedVirtualHost, users: &ObservedUse
             state.arguments.get("x-dead-letter-exchange").is_some_and(|exchange| exchange == DEAD_LETTER_EXCHANGE);
         has_dead_letter_exchange || queue.starts_with(OWN_PREFIX) || (is_derived(queue) && Owner::of_queue(queue).is_some())
     };
-    let shared = shared_policies();
+    let shared = [&shared_policies()[..], &[dotted_dead_letter_policy()]].concat();
     let is_shared = |policy: &str| shared.iter().any(|shared| shared.name == policy);
     let is_used = |user: &ObservedUser| user.permissions.contains_key(name) && !user.tags.contains(ADMINISTRATOR);
     queues.iter().all(|(queue, state)| is_managed(queue, state) && state.counts.is_some_and(|counts| counts.messages() == 0))

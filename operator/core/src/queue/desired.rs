@@ -8,7 +8,9 @@ use super::partitions;
 use super::validate::{DeadLetters, Partitioning, Settings};
 use crate::resource::Stages;
 use crate::taps;
-use crate::topology::default_policies::{OWN_POLICY_PRIORITY, default_classic_settings, default_settings};
+use crate::topology::default_policies::{
+    OWN_POLICY_PRIORITY, default_classic_settings, default_settings, dotted_dead_letter_policy, is_covered,
+};
 use crate::topology::desired::{Claim, Desired};
 use crate::topology::model::{Arguments, ExchangeDeclaration, Policy, QueueDeclaration, QueueKind, SQL_EXCHANGE};
 use crate::topology::names::{
@@ -40,7 +42,10 @@ pub fn desired(settings: &Settings) -> Stages {
     let no_policies = vec![closing_policy(name)];
     let mut usable =
         Desired { queues: queues.into_iter().map(declaration).collect(), absent_policies: no_policies, ..Desired::default() };
-    if definition == shared {
+    if !is_covered(name) {
+        usable.policies.push(dotted_dead_letter_policy());
+    }
+    if definition == shared && (is_covered(name) || definition.is_empty()) {
         usable.absent_policies.push(queue_policy(name));
     } else {
         usable.policies.push(Policy {
@@ -180,6 +185,24 @@ mod tests {
 
     fn policy(spec: Value) -> Arguments {
         stages(spec).usable.policies.remove(0).definition
+    }
+
+    #[test]
+    fn i1_a_name_with_a_dot_keeps_its_dead_letters_like_any_other() {
+        for spec in
+            [json!({}), json!({"queueName": "email_queue"}), json!({"queueName": "Orders.New"}), json!({"queueName": "a.b.c"})]
+        {
+            let Stages { usable, complete } = stages(spec);
+            let policies = [&crate::topology::default_policies::shared_policies()[..], &usable.policies].concat();
+            let applied = |queue: &QueueDeclaration| {
+                let matches = |policy: &&Policy| {
+                    policy.apply_to == "quorum_queues" && regex::Regex::new(&policy.pattern).unwrap().is_match(&queue.name)
+                };
+                policies.iter().filter(matches).max_by_key(|policy| policy.priority).expect(&queue.name).definition.clone()
+            };
+            assert_eq!(applied(&usable.queues[0]), default_settings());
+            assert_eq!(applied(&complete.queues[0])["delivery-limit"], -1);
+        }
     }
 
     #[test]

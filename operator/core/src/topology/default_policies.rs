@@ -9,6 +9,7 @@ use entente_crds::QueueSpec;
 use serde_json::json;
 
 use super::model::{Arguments, Policy};
+use super::reserved_names::is_derived;
 
 /// Pattern for the queues of Queues (partitions included) and Subscriptions, without dead-letter queues. See
 /// [`super::names`].
@@ -57,16 +58,28 @@ pub fn shared_policies() -> [Policy; 3] {
             priority: 0,
             definition: default_classic_settings(),
         },
-        Policy {
-            name: DEAD_LETTER_POLICY.to_owned(),
-            pattern: DEAD_LETTER_QUEUES.to_owned(),
-            apply_to: "quorum_queues".to_owned(),
-            priority: 0,
-            // A dead letter must stay however often a consumer returns it: there is no further queue for it.
-            definition: Arguments::from([
-                ("overflow".to_owned(), json!("reject-publish")),
-                ("delivery-limit".to_owned(), json!(-1)),
-            ]),
-        },
+        dead_letter_policy(DEAD_LETTER_POLICY, DEAD_LETTER_QUEUES),
     ]
+}
+
+/// Returns whether the shared policies match the queues of an object with this name at the broker. They leave out other names
+/// with a dot, which somebody may have declared by hand, or chosen by `spec.queueName`.
+pub fn is_covered(name: &str) -> bool {
+    !name.contains('.') || is_derived(name)
+}
+
+/// Returns the policy that the dead-letter queues share which are not [covered](is_covered).
+pub fn dotted_dead_letter_policy() -> Policy {
+    Policy { priority: -1, ..dead_letter_policy("entente.dead-letters-dotted", "\\..*\\.dead$") }
+}
+
+fn dead_letter_policy(name: &str, pattern: &str) -> Policy {
+    Policy {
+        name: name.to_owned(),
+        pattern: pattern.to_owned(),
+        apply_to: "quorum_queues".to_owned(),
+        priority: 0,
+        // A dead letter must stay however often a consumer returns it: there is no further queue for it.
+        definition: Arguments::from([("overflow".to_owned(), json!("reject-publish")), ("delivery-limit".to_owned(), json!(-1))]),
+    }
 }
