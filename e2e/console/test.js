@@ -174,8 +174,20 @@ async function withoutFindings() {
   }
 }
 
+/**
+ * Waits until the command has listed the objects. A page that is opened earlier gets them in parts.
+ * @param {string} address
+ * @param {string} count
+ */
+async function listed(address, count) {
+  const { page, close } = await open(address);
+  await page.getByRole('list', { name: 'Filter by kind' }).filter({ hasText: count }).waitFor();
+  await close();
+}
+
 async function firstPaint() {
   const console = await startConsole(plugin, [...shop(), ...manyQueues(2000)]);
+  await listed(console.address, 'Queue 2,003');
   const [times, works] = [[Infinity], [Infinity]];
   for (let round = 0; round < 3; round++) {
     const { page, close, work } = await open(console.address);
@@ -183,8 +195,7 @@ async function firstPaint() {
     // From the request to the frame with the table in it.
     times.push(await page.evaluate(() => performance.getEntriesByName('table')[0]?.startTime ?? Infinity));
     works.push(await work());
-    const counts = await page.getByRole('list', { name: 'Filter by kind' }).textContent();
-    assert.match(counts ?? '', /Queue 2,003/);
+    await page.getByRole('list', { name: 'Filter by kind' }).filter({ hasText: 'Queue 2,003' }).waitFor();
     assert.equal(await page.locator('tbody tr').count(), 100);
     await page.evaluate(() => {
       location.hash = '#view=topology';
@@ -245,6 +256,7 @@ async function textStaysText() {
 
 async function changes() {
   const console = await startConsole(plugin, manyQueues(500));
+  await listed(console.address, 'Queue 500');
   const first = await open(console.address);
   const second = await open(console.address);
   const queue = object('Queue', 'team-3/queue-3', {}, { backlog: backlog(7, 2, 4321) });
