@@ -131,6 +131,7 @@ replies() ->
      {"0-9-1: its Client deletes it", 'queue.delete_ok', fun() -> with_channel(?WEB, fun(C) -> call(C, #'queue.delete'{queue = uuid_queue(C, 5)}) end) end},
      {"0-9-1: a queue with a UUID that would stay", {403, "may not use queue"}, fun() -> declare(?WEB, #'queue.declare'{queue = uuid(6), durable = true}) end},
      {"0-9-1: a reply to who is gone", returned, fun() -> publish(uuid(7)) end},
+     {"0-9-1: a Queue with partitions and a UUID is no reply queue", {403, "write access"}, fun() -> publish(uuid(10)) end},
      {"1.0: direct reply-to", <<"answer">>, fun() -> request_10(#{expiry_policy => <<"link-detach">>, capabilities => [<<"rabbitmq:volatile-queue">>]}, settled) end},
      {"1.0: a temporary queue", <<"answer">>, fun() -> request_10(#{capabilities => [<<"temporary-queue">>]}, unsettled) end}].
 

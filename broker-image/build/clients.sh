@@ -32,6 +32,7 @@ shop() {
   shop_put queues/orders.dead '{"durable": true, "arguments": {"x-queue-type": "quorum"}}' &&
     shop_put exchanges/part.parted '{"type": "x-consistent-hash", "durable": true, "arguments": {"hash-header": "customer"}}' &&
     shop_put exchanges/queue.parted '{"type": "x-sql", "durable": true}' &&
+    shop_put exchanges/queue.0b5b3e1c-7f0a-3d51-9a43-00000000000a '{"type": "x-sql", "durable": true}' &&
     api 0 POST bindings/shop/e/queue.parted/e/part.parted '{}' || return 1
   for queue in part.parted.0 part.parted.1; do
     shop_put "queues/$queue" '{"durable": true, "arguments": {"x-queue-type": "quorum"}}' &&

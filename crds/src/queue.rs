@@ -59,8 +59,8 @@ use crate::units::{ByteSize, DurationText};
         .message("queueName cannot be changed: the broker cannot rename a queue; create a Queue of another name and move its users"),
     validation = Rule::new("!has(self.queueName) || self.queueName.matches('^[A-Za-z0-9_]([A-Za-z0-9_.:,/@ -]*[A-Za-z0-9_])?$')")
         .message("queueName may have letters, digits, spaces and _ - . : , / @, and begins and ends with a letter, a digit or _"),
-    validation = Rule::new("!has(self.queueName) || !self.queueName.matches('^(amq|contract|entente|part|queue|subscription|topic)[.]|^mqtt-|[.]dead$|^dead$')")
-        .message("queueName is a name that Entente or RabbitMQ keeps for itself: dead, *.dead, amq.*, contract.*, entente.*, mqtt-*, part.*, queue.*, subscription.* and topic.*"),
+    validation = Rule::new("!has(self.queueName) || !self.queueName.matches('^(amq|contract|entente|part|queue|subscription|tap|topic)[.]|^mqtt-|[.]dead$|^dead$')")
+        .message("queueName is a name that Entente or RabbitMQ keeps for itself: dead, *.dead, amq.*, contract.*, entente.*, mqtt-*, part.*, queue.*, subscription.*, tap.* and topic.*"),
     validation = Rule::new("!has(self.queueName) || !has(self.partitions) || !self.queueName.matches('[.][0-9]+$')")
         .message("with partitions, queueName cannot end in a dot and a number: the parts have such names"),
     validation = Rule::new("!has(self.partitions) || self.type != 'Stream'")

@@ -374,12 +374,20 @@ spec:
                     - name
                     x-kubernetes-list-type: map
                   serviceRate:
-                    description: 'Messages per second one replica serves. `maxAge` and `drainWithin` need it: RabbitMQ 4.3 has no counters to learn it from.'
+                    description: Messages per second one replica serves, until that is measured. It cannot be measured for a Classic queue.
                     format: int64
                     maximum: 1000000.0
                     minimum: 1.0
                     nullable: true
                     type: integer
+                  serviceTime:
+                    description: 'How long one replica takes for a message, such as `5s`: another way to write `serviceRate`.'
+                    maxLength: 32
+                    nullable: true
+                    type: string
+                    x-kubernetes-validations:
+                    - message: write a duration such as 500ms, 90s, 1h30m or 7d
+                      rule: self.matches('^([0-9]+(ms|s|m|h|d))+$')
                   targetRef:
                     description: 'The workload to scale: any kind with a `/scale` subresource, in the same namespace.'
                     properties:
@@ -414,6 +422,8 @@ spec:
                   rule: self.minReplicas <= self.maxReplicas
                 - message: 'name at least one objective: messagesPerReplica, drainWithin or maxAge'
                   rule: has(self.messagesPerReplica) || has(self.drainWithin) || has(self.maxAge)
+                - message: 'serviceTime and serviceRate say the same: remove one of them'
+                  rule: '!has(self.serviceTime) || !has(self.serviceRate)'
               singleActiveConsumer:
                 default: false
                 description: Deliver to one consumer at a time, the others stand by. Fixed.

@@ -76,14 +76,16 @@ pub async fn plan(arguments: &Plan) -> Result<Outcome> {
     let objects = objects(&read_text(&arguments.file, MAX_BYTES).map_err(anyhow::Error::msg)?)?;
     let cluster = arguments.cluster.connect().await?;
     let mut all = Vec::new();
+    let declared = objects.iter().filter(|object| object["kind"] == "Queue");
+    let declared: Vec<Queue> = declared.filter_map(|object| Queue::deserialize(object).ok()).collect();
     for object in objects {
         let kind = object["kind"].as_str().unwrap_or_default().to_owned();
         let is_ours = object["apiVersion"].as_str().is_some_and(|version| version.starts_with("entente.dev/"));
         all.extend(match kind.as_str() {
             _ if !is_ours => None,
-            "Queue" => Some(of_object::<Queue>(&cluster, object).await?),
-            "Topic" => Some(of_object::<Topic>(&cluster, object).await?),
-            "Subscription" => Some(of_object::<Subscription>(&cluster, object).await?),
+            "Queue" => Some(of_object::<Queue>(&cluster, object, &declared).await?),
+            "Topic" => Some(of_object::<Topic>(&cluster, object, &declared).await?),
+            "Subscription" => Some(of_object::<Subscription>(&cluster, object, &declared).await?),
             _ => None,
         });
     }
@@ -158,7 +160,8 @@ impl Plannable for Subscription {
     }
 }
 
-async fn of_object<K>(cluster: &Cluster, object: Value) -> Result<Planned>
+/// `declared` are the Queues of the same file.
+async fn of_object<K>(cluster: &Cluster, object: Value, declared: &[Queue]) -> Result<Planned>
 where
     K: Plannable + Debug,
 {
@@ -173,11 +176,14 @@ where
         problem,
     };
     object.meta_mut().namespace = Some(namespace.clone());
-    let object = match dry_run(&Api::namespaced(cluster.client.clone(), &namespace), object).await {
+    let mut object = match dry_run(&Api::namespaced(cluster.client.clone(), &namespace), object).await {
         Ok(object) => object,
         Err(kube::Error::Api(status)) => return Ok(planned(Vec::new(), Some(status.message.clone()))),
         Err(error) => return Err(error.into()),
     };
+    for reference in object.queue_refs_mut() {
+        reference.name = name_at_broker(cluster, declared, &namespace, &reference.name).await?;
+    }
     let settings = match object.validate() {
         Ok(settings) => settings,
         Err(problem) => return Ok(planned(Vec::new(), Some(problem.to_string()))),
@@ -194,6 +200,14 @@ where
     let mut known = std::collections::HashSet::new();
     changes.retain(|change| known.insert(change.clone()));
     Ok(planned(changes, None))
+}
+
+/// Returns the name that a Queue has at the broker, or would have.
+async fn name_at_broker(cluster: &Cluster, declared: &[Queue], namespace: &str, name: &str) -> Result<String> {
+    let is_it =
+        |queue: &&Queue| queue.name_any() == name && queue.metadata.namespace.as_ref().unwrap_or(&cluster.namespace) == namespace;
+    let stored = Api::<Queue>::namespaced(cluster.client.clone(), namespace).get_opt(name).await?;
+    Ok(stored.as_ref().or_else(|| declared.iter().find(is_it)).map_or_else(|| name.to_owned(), Queue::queue_name))
 }
 
 /// Returns the object as the API server would store it.

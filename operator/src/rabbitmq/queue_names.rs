@@ -34,7 +34,7 @@ impl QueueNames {
     /// Returns the name at the broker of a Queue. One that does not exist yet would have its own name there.
     pub fn name_of(&self, namespace: &str, queue: &str) -> String {
         let found = self.queues.get(&ObjectRef::new(queue).within(namespace));
-        found.map_or_else(|| queue.to_owned(), |queue| queue.queue_name())
+        self.claims().resolve(namespace, queue, found.map_or_else(|| queue.to_owned(), |queue| queue.queue_name()))
     }
 
     /// Returns the Queues that have this name at a broker. Without any, the Queue of the same name may be about to get it.

@@ -110,7 +110,7 @@ async fn delete<K: TopologyController>(
         // The virtual host is deleted or was never owned by this Broker, so it has nothing of this object (invariant I2).
         return Ok(retained(ctx, object, "its virtual host is not there or not ours; nothing was deleted").await);
     }
-    let (plan, only_if_empty) = match decide(object, &observed) {
+    let (plan, only_if_empty) = match decide(&object.resolved(ctx), &observed) {
         Decision::Release => return Ok(deleted(ctx, object, "nothing of its own was left in the broker").await),
         Decision::Unknown => return Ok(wait(ctx, object, "the broker does not tell yet how many messages are left").await),
         Decision::Wait(reason) => {
@@ -134,7 +134,7 @@ async fn delete<K: TopologyController>(
             for _ in 0..reads {
                 tokio::time::sleep(TRANSIT).await;
                 let observed = fresh_counts::read(connection, virtual_host, owner.as_ref(), is_own, Some(delay)).await?;
-                if !matches!(observed.map(|observed| decide(object, &observed)), Some(Decision::Delete { .. })) {
+                if !matches!(observed.map(|observed| decide(&object.resolved(ctx), &observed)), Some(Decision::Delete { .. })) {
                     return Ok::<_, BrokerError>(false);
                 }
             }

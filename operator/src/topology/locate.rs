@@ -33,14 +33,20 @@ pub trait TopologyController: TopologyResource {
     /// Returns where the broker objects of this object must be.
     fn locate(&self, shared: &SharedContext) -> Result<Location, Unresolved>;
 
-    /// Returns the validated settings. References to Queues are replaced by the names of their queues at the broker.
+    /// Returns the validated settings.
     fn settings(&self, shared: &SharedContext) -> Result<Self::Settings, NotReady> {
+        self.resolved(shared).validate()
+    }
+
+    /// Returns a copy whose references to Queues are replaced by the names of their queues at the broker.
+    #[must_use]
+    fn resolved(&self, shared: &SharedContext) -> Self {
         let mut object = self.clone();
         let namespace = self.namespace().unwrap_or_default();
         for reference in object.queue_refs_mut() {
             reference.name = shared.queue_names.name_of(&namespace, &reference.name);
         }
-        object.validate()
+        object
     }
 
     /// Gives the object its name at the Broker. Fails if another object has the name, whose broker objects must not be touched.

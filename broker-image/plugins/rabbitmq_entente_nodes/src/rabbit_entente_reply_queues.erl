@@ -41,7 +41,8 @@ is_address(VirtualHost, Name) ->
         Kind ->
             case rabbit_amqqueue:lookup(rabbit_misc:r(VirtualHost, queue, Name)) of
                 {ok, Queue} -> is_for_replies(Kind, Queue);
-                {error, not_found} -> true
+                %% A Queue with partitions has an exchange, and no queue of its name.
+                {error, not_found} -> not rabbit_exchange:exists(rabbit_misc:r(VirtualHost, exchange, <<"queue.", Name/binary>>))
             end
     end.
 

@@ -59,6 +59,13 @@ impl NameClaims {
         }
     }
 
+    /// Returns the queue that a reference to a Queue leads to, given the name that this Queue has or would have. If another Queue
+    /// holds that name, the reference leads to no queue: the other one's consumers must not get the messages.
+    pub fn resolve(&self, namespace: &str, queue: &str, name: String) -> String {
+        let holders: Vec<&str> = self.holders(namespace, &name).collect();
+        if holders.is_empty() || holders.contains(&queue) { name } else { format!("entente.missing.{queue}") }
+    }
+
     /// Returns the Queues that have this name at a broker.
     pub fn holders(&self, namespace: &str, name: &str) -> impl Iterator<Item = &str> {
         let claims = self.0.get(&(namespace.to_owned(), name.to_owned()));
@@ -87,6 +94,16 @@ mod tests {
         let mut queue = Queue::new(object, serde_json::from_value(json!({"queueName": name})).unwrap());
         queue.metadata.namespace = Some("shop".into());
         queue
+    }
+
+    #[test]
+    fn a_reference_never_leads_to_the_queue_of_another_object() {
+        let mut claims = NameClaims::default();
+        let holder = Queue::new("holder", serde_json::from_value(serde_json::json!({"queueName": "audit"})).unwrap());
+        assert_eq!(claims.resolve("", "audit", "audit".into()), "audit");
+        claims.claim(&holder, "m/main", |_| true).unwrap();
+        assert_eq!(claims.resolve("", "holder", "audit".into()), "audit");
+        assert_eq!(claims.resolve("", "audit", "audit".into()), "entente.missing.audit");
     }
 
     #[test]

@@ -13,6 +13,8 @@ pub const RESERVED: &str = "dead";
 const PREFIXES: [&str; 7] = ["amq.", "contract.", "entente.", "part.", "queue.", "subscription.", "topic."];
 /// Prefix of the queues of MQTT clients. A Queue without `spec.queueName` may have such a name.
 const MQTT_PREFIX: &str = "mqtt-";
+/// Prefix of the routing keys of taps. They share an exchange with the key that is the queue's name.
+const TAP_PREFIX: &str = "tap.";
 
 /// Returns whether a queue of this name cannot be the one that a Queue asks for, but at most a derived one.
 pub fn is_derived(name: &str) -> bool {
@@ -31,9 +33,9 @@ pub fn why_refused(name: &str) -> Option<String> {
             "queueName {name:?} is not possible: use letters, digits, spaces and _ - . : , / @, and begin and end with a letter, a digit or _"
         ));
     }
-    if name == RESERVED || name.starts_with(MQTT_PREFIX) || is_derived(name) {
+    if name == RESERVED || name.starts_with(MQTT_PREFIX) || name.starts_with(TAP_PREFIX) || is_derived(name) {
         return Some(format!(
-            "queueName {name:?} is a name that Entente or RabbitMQ keeps for itself: dead, *.dead, amq.*, contract.*, entente.*, mqtt-*, part.*, queue.*, subscription.* and topic.*; choose another one"
+            "queueName {name:?} is a name that Entente or RabbitMQ keeps for itself: dead, *.dead, amq.*, contract.*, entente.*, mqtt-*, part.*, queue.*, subscription.*, tap.* and topic.*; choose another one"
         ));
     }
     None
@@ -72,7 +74,7 @@ mod tests {
     #[test]
     fn what_is_refused_is_told() {
         let kept = ["dead", "orders.dead", "topic.t.x", "subscription.n.s", "part.q.0", "contract.a", "queue.q", "entente.x"];
-        for name in kept.into_iter().chain(["amq.gen-1", "mqtt-subscription-a", "topic.t.dead"]) {
+        for name in kept.into_iter().chain(["amq.gen-1", "mqtt-subscription-a", "topic.t.dead", "tap.audit"]) {
             assert!(why_refused(name).is_some_and(|why| why.contains("keeps for itself")), "{name}");
         }
         for name in ["", " a", "a ", ".", "..", "-a", "a\n", "a%2Fb", "a*", "a#b", "a\"b", "straße", "a\0", "$q", "a+b"] {

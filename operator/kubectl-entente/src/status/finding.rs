@@ -10,6 +10,9 @@ use serde::Serialize;
 
 use crate::remedies;
 
+/// The number of messages from which the alert `EntenteBacklogGrows` can come.
+const LARGE_BACKLOG: i64 = 1_000;
+
 /// How bad a finding is. The worst comes first.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Serialize)]
 #[serde(rename_all = "camelCase")]
@@ -96,6 +99,7 @@ impl ObservedObject {
         let level = match reason {
             "TargetNotFound" | "TargetNotScalable" | "Forbidden" | "ExternalBroker" => Level::Broken,
             "Paused" | "ConflictingScaler" | "CapacityLimited" | "DownstreamSaturated" if messages.is_some() => Level::Attention,
+            "Maximum" if messages > Some(LARGE_BACKLOG) => Level::Attention,
             _ => return None,
         };
         let remedy = remedies::scaling_remedy(reason).map(str::to_owned);
