@@ -65,5 +65,7 @@ final class RabbitmqAmqpTutorial {
         Cells.same(refused.get(30, TimeUnit.SECONDS) instanceof AmqpException.AmqpSecurityException, true);
         Cells.done("refused");
         connection.close();
+        // The library's threads would keep the program running.
+        System.exit(0);
     }
 }

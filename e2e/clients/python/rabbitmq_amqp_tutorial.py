@@ -87,14 +87,15 @@ def others() -> None:
     done("declare", "not for a Client")
     reply_to = ConsumerOptions(settle_strategy=ConsumerSettleStrategy.DirectReplyTo)
     answers = connected().consumer(message_handler=Requester(), consumer_options=reply_to)
-    publisher = connected().publisher(orders)
-    publisher.publish(Message(b"how many?", reply_to=answers.address, correlation_id="1"))
+    # The responder may still be attached after its answer, and must not get the message that is to be retried.
+    questions = AddressHelper.queue_address("questions")
+    connected().publisher(questions).publish(Message(b"how many?", reply_to=answers.address, correlation_id="1"))
     run(answers)
-    run(connected().consumer(orders, message_handler=Responder()))
+    run(connected().consumer(questions, message_handler=Responder()))
     if replied.wait(30):
         done("reply")
 
-    publisher.publish(Message(b"again"))
+    connected().publisher(orders).publish(Message(b"again"))
     run(connected().consumer(orders, message_handler=Retry()))
     if retried.wait(30):
         done("retry")
