@@ -50,6 +50,10 @@ test-e2e: cluster-up images install ## end to end, on the cluster that runs; TES
 test-clients: cluster-up images install ## client libraries of others, each as its own tutorial says; prints what works
 	@$(TIMED) "client libraries" e2e/clients/matrix.sh
 
+.PHONY: test-readme
+test-readme: cluster-up images install ## every command of the README as it stands, but for make test; removes the cluster
+	@$(TIMED) "README" e2e/readme.sh all
+
 .PHONY: test-keda
 test-keda: cluster-up images install ## a real KEDA scales the example by the external scaler; compiles KEDA once
 	@$(TIMED) "KEDA" e2e/keda/with-keda.sh e2e/keda/test.sh
@@ -57,6 +61,14 @@ test-keda: cluster-up images install ## a real KEDA scales the example by the ex
 .PHONY: bench-clients
 bench-clients: cluster-up images install ## what the broker's checks cost Clients that send by a Queue's name; target/bench/clients.json
 	@$(TIMED) "bench-clients" e2e/clients/bench.sh
+
+.PHONY: bench-look
+bench-look: cluster-up images install ## how long a look at 10,000 dead letters takes, and what it costs their Queue; target/bench/look.json
+	@$(TIMED) "bench-look" bash -euc '. e2e/lib.sh && use_cluster && cargo build $(CARGO_FLAGS) --bin bench-look --bin kubectl-entente && target/release/bench-look'
+
+.PHONY: drill
+drill: cluster-up images install ## twelve faults, one after another: you get each alert of a real Prometheus, and fix its cause; FAULTS=name
+	@$(TIMED) "drill" bash -euc 'cargo build $(CARGO_FLAGS) --bin kubectl-entente && e2e/drill/run.sh $(FAULTS)'
 
 .PHONY: bench-reconcile
 bench-reconcile: cluster-up images install ## how fast Queues are Ready, and what a restart writes; target/bench/reconcile.json

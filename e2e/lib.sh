@@ -43,16 +43,16 @@ need() {
   "${apt[@]}" install -y "$1" >/dev/null 2>&1 || { "${apt[@]}" update && "${apt[@]}" install -y "$1" >/dev/null; } || die "$2 is missing, and apt-get cannot install $1"
 }
 
-# The program that tests alert rules. Debian's package of Prometheus would start a server, so only this program is taken out of it. Without
-# it the tests of the chart leave the alerts out, and say so.
-need_promtool() {
+# need_prometheus PROGRAM: promtool, which tests alert rules, or prometheus itself. Debian's package would start a server, so only the program is
+# taken out of it. Without promtool the tests of the chart leave the alerts out, and say so.
+need_prometheus() {
   local folder
-  if command -v promtool >/dev/null || [ -x "$CACHE/bin/promtool" ]; then return; fi
-  note "downloading promtool"
+  if command -v "$1" >/dev/null || [ -x "$CACHE/bin/$1" ]; then return; fi
+  note "downloading $1"
   folder=$(mktemp -d)
   if (cd "$folder" && { apt-get -qq download prometheus || { apt-get -qq update && apt-get -qq download prometheus; }; }) >/dev/null 2>&1; then
     dpkg -x "$folder"/prometheus_*.deb "$folder/all"
-    install -D "$folder/all/usr/bin/promtool" "$CACHE/bin/promtool"
+    install -D "$folder/all/usr/bin/$1" "$CACHE/bin/$1"
   else
     note "apt-get cannot download the package prometheus"
   fi

@@ -114,7 +114,7 @@ unit_tests() {
 if [ "$(id -u)" = 0 ]; then
   need shellcheck shellcheck
   need jq jq
-  need_promtool
+  need_prometheus promtool
 fi
 
 # What needs processors and no cluster runs beside the tests on the cluster, which mostly wait. It gets the time that nobody else wants, so
@@ -160,6 +160,7 @@ if part "installation" e2e/install.sh e2e/values.yaml; then
   part "end to end" e2e/run.sh || true
   part "client libraries" e2e/clients/matrix.sh || true
   part "upgrade and uninstallation" e2e/upgrade.sh || true
+  part "commands of the README" e2e/readme.sh || true
 fi
 part "broker image" env "ROUNDS=${ROUNDS:-3}" broker-image/build/test.sh || true
 say "lints and unit tests, which ran beside the others"

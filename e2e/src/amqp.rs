@@ -42,6 +42,18 @@ pub async fn receive(broker: &BrokerAccess, virtual_host: &str, queue: &str, cou
     Ok(ids)
 }
 
+/// Receives and rejects this many messages.
+pub async fn reject(broker: &BrokerAccess, virtual_host: &str, queue: &str, count: usize) -> Result<()> {
+    let connection = broker.connect(virtual_host).await?;
+    let mut receiver = connection.receiver(&address::queue(queue), 200).await?;
+    for _ in 0..count {
+        let delivery = receiver.recv_timeout(Duration::from_secs(30)).await?;
+        receiver.reject(&delivery, "a test").await?;
+    }
+    receiver.close().await?;
+    Ok(connection.close().await?)
+}
+
 /// Sends these messages to an address. Returns their outcomes.
 pub async fn send_to(broker: &BrokerAccess, virtual_host: &str, address: &str, messages: Vec<Outgoing>) -> Result<Vec<Outcome>> {
     let connection = broker.connect(virtual_host).await?;

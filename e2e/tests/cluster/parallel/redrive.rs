@@ -8,7 +8,7 @@ use std::time::{Duration, Instant};
 use anyhow::{Context, Result, ensure};
 use entente_amqp::redrive::{End, Failed, Progress, Redrive, Report, Target, redrive};
 use entente_amqp::{Delivery, Error, Outgoing, address};
-use entente_e2e::amqp::drain;
+use entente_e2e::amqp::{drain, reject};
 use entente_e2e::random::{SeededRandom, seed};
 use entente_e2e::test_context::{TestContext, with_test_context};
 use entente_e2e::wait::{seconds, wait_until};
@@ -237,7 +237,7 @@ async fn each_letter_goes_to_its_own_queue() -> Result<()> {
             })
             .await?;
             post(context, queue, 20).await?;
-            reject_all(context, queue, 20).await?;
+            reject(&context.broker, &context.namespace, queue, 20).await?;
         }
         wait_until("all are dead", seconds(60), async || Ok(context.messages("graves").await? == Some(40))).await?;
         context.delete("bills").await?;
@@ -280,17 +280,6 @@ async fn post(context: &TestContext, queue: &str, count: usize) -> Result<()> {
     Ok(connection.close().await?)
 }
 
-async fn reject_all(context: &TestContext, queue: &str, count: usize) -> Result<()> {
-    let connection = context.broker.connect(&context.namespace).await?;
-    let mut receiver = connection.receiver(&address::queue(queue), 200).await?;
-    for _ in 0..count {
-        let delivery = receiver.recv_timeout(seconds(10)).await?;
-        receiver.reject(&delivery, "a test").await?;
-    }
-    receiver.close().await?;
-    Ok(connection.close().await?)
-}
-
 pub async fn die_by_rejection(context: &TestContext, queue: &str, count: usize) -> Result<()> {
     let dead = format!("{queue}.dead");
     wait_until("dead letters have a queue", seconds(20), async || {
@@ -298,7 +287,7 @@ pub async fn die_by_rejection(context: &TestContext, queue: &str, count: usize) 
     })
     .await?;
     post(context, queue, count).await?;
-    reject_all(context, queue, count).await?;
+    reject(&context.broker, &context.namespace, queue, count).await?;
     let expected = i64::try_from(count)?;
     wait_until("all are dead", seconds(60), async || Ok(context.messages(&dead).await? == Some(expected))).await.map(drop)
 }
