@@ -57,7 +57,7 @@ check "format" env --chdir="$work" "$home/node_modules/.bin/prettier" --config "
 check "preact is that of the package" cmp "$PAGE/vendor/preact.mjs" "$home/node_modules/preact/dist/preact.mjs"
 
 log=$work/browser.log
-node "$work/test/test.js" "$plugin" "$(command -v chromium)" | tee "$log" || true
+node "$work/test/test.js" "$plugin" "$(command -v chromium)" | tee "$log" | grep -v '^[0-9]* passed, ' || true
 read -r ok bad < <(awk '/^[0-9]+ passed, [0-9]+ failed$/ { print $1, $3; found = 1 } END { if (!found) print 0, 1 }' "$log")
 echo
 echo "$((passed + ok)) passed, $((failed + bad)) failed"

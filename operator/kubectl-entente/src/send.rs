@@ -70,8 +70,11 @@ pub async fn send(arguments: &Send) -> Result<Outcome> {
         let mut message = Outgoing::new(&id, body);
         message.subject.clone_from(&arguments.subject);
         message.properties.clone_from(&arguments.properties);
-        connection.sender(&address).await?.send(message).await?.accepted()?;
-        connection.close().await?;
+        let mut sender = connection.sender(&address).await?;
+        sender.send(message).await?.accepted()?;
+        // The broker has the message. An error from here on would only make somebody send it again.
+        let _ = sender.close().await;
+        let _ = connection.close().await;
         Ok::<_, anyhow::Error>(())
     };
     let sent = sent.await;
