@@ -92,6 +92,7 @@ mod tests {
 
     use super::*;
     use crate::resource::deletion;
+    use crate::topology::default_policies::dotted_dead_letter_policy;
     use crate::topology::diff::diff;
     use crate::topology::owner::Owner;
 
@@ -106,6 +107,8 @@ mod tests {
             for stage in [usable, complete] {
                 diff(&stage, &observed.clone()).unwrap().actions().for_each(|action| observed.apply(action));
             }
+            // It belongs to the virtual host, like the other shared policies.
+            observed.policies.remove(&dotted_dead_letter_policy().name).unwrap();
             let owner = Some(Owner::Queue("billing:invoices.v2/eu".into()));
             assert!(observed.queues.keys().all(|name| Owner::of_queue(name) == owner), "{observed:?}");
             assert!(observed.exchanges.keys().all(|name| Owner::of_exchange(name) == owner), "{observed:?}");
