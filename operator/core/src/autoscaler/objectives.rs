@@ -13,6 +13,8 @@ const SPARE: f64 = 6.0;
 /// The shortest remaining time to plan for, as a share of the planned time. Nearer deadlines, and missed ones, would
 /// request replicas without limit.
 const NEAREST: f64 = 0.5;
+/// The share of the replicas that stays for another window while their service rate is unknown.
+const KEPT_UNTIL_MEASURED: f64 = 0.85;
 
 /// The observed values that the objectives use.
 #[derive(Clone, Copy, Debug)]
@@ -88,6 +90,14 @@ pub fn keep_up(config: &Config, situation: &Situation) -> f64 {
     let within = within.or(config.messages_per_replica.map(|count| count / service)).unwrap_or(0.0);
     // If one message takes about as long as the objective allows, the square root covers the random variation.
     busy + (SPARE / (service * within * PLANNED)).min(busy.sqrt())
+}
+
+/// Returns the replicas to keep while messages flow and their service rate is unknown. The rate shows only when there are too
+/// few replicas, so they are lowered in small steps, and the first backlog is a small one.
+pub fn until_measured(config: &Config, situation: &Situation) -> f64 {
+    let needs_rate = config.max_age.is_some() || config.drain_within.is_some();
+    let is_waiting = needs_rate && situation.service.is_none() && situation.arrivals > 0.0;
+    if is_waiting { (f64::from(situation.spec_replicas) * KEPT_UNTIL_MEASURED).floor() } else { 0.0 }
 }
 
 /// Returns the replicas that serve each message of the backlog before the message is `within` milliseconds old.

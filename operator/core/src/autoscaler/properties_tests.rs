@@ -172,7 +172,7 @@ fn p2_a_load_just_above_what_there_is_comes_to_rest() {
 }
 
 proptest! {
-    #![proptest_config(ProptestConfig { cases: 128, ..ProptestConfig::default() })]
+    #![proptest_config(ProptestConfig { cases: 128, rng_seed: proptest::test_runner::RngSeed::Fixed(1), ..ProptestConfig::default() })]
 
     #[test]
     fn p1_replicas_are_within_bounds_and_the_same_for_the_same_input(

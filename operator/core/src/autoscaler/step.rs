@@ -213,7 +213,8 @@ fn observe_queue(config: &Config, state: &mut State, counts: &QueueCounts, targe
                 // more likely to end with a queue. Judging by the end would learn a rate that is too low.
                 let rate = state.service.rate(config.service_rate);
                 let sure = rate.map(|rate| f64::from(ready_replicas) * (1.0 + 2.0 * rate * seconds));
-                let saturated = sure.map_or(waiting, |sure| number::of_count(last.ready) >= sure);
+                let saturated =
+                    sure.map_or(waiting || waits_in_prefetch(config, state, last), |sure| number::of_count(last.ready) >= sure);
                 let interval = service_rate::Interval { seconds, acknowledged, ready: f64::from(ready_replicas), saturated };
                 state.service.learn(interval, config.service_rate);
             }
@@ -230,6 +231,12 @@ fn observe_queue(config: &Config, state: &mut State, counts: &QueueCounts, targe
     let quiet = total == 0 && arrived.is_none_or(|count| count == 0);
     state.idle = if quiet { state.idle.or(Some(state.watched)) } else { None };
     state.last = Some(Last::of(counts, wall, state.time, ready_replicas));
+}
+
+/// Returns whether messages wait inside the consumers. With a large prefetch, none is ready however late they are.
+fn waits_in_prefetch(config: &Config, state: &State, last: &Last) -> bool {
+    let is_late = |within: i64| state.ledger.oldest_age(state.time) > within / 4;
+    last.backlog() >= 4 * u64::from(last.ready_replicas) && config.max_age.into_iter().chain(config.drain_within).any(is_late)
 }
 
 fn fill_inputs(inputs: &mut Inputs, counts: &QueueCounts, situation: &Situation) {
@@ -258,6 +265,8 @@ fn choose(
     let mut need = objectives::of(config, situation);
     let mut requested = number::replicas(need.replicas);
     let lasting = need.replicas.max(objectives::keep_up(config, situation)).max(f64::from(floor.scheduled.min(config.max)));
+    let lasting =
+        if counts.acknowledged_total.is_some() { lasting.max(objectives::until_measured(config, situation)) } else { lasting };
     state.needs.push(state.watched, number::whole((lasting * 1000.0).ceil()), config.down_window);
     let idle = situation.backlog == 0 && state.idle.is_some_and(|since| state.watched - since >= config.idle_after);
     let (desired, held_back) = if idle && floor.now == 0 && !counts.is_lower_bound {

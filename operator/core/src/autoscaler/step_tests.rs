@@ -302,6 +302,23 @@ fn a_rate_that_is_not_configured_is_learned() {
 }
 
 #[test]
+fn a_rate_is_learned_although_the_whole_backlog_is_prefetched() {
+    let mut world = World::new(Config { service_rate: None, ..by_age(30) }, 1);
+    let rate = (0..30).find_map(|_| {
+        world.flow(40);
+        world.counts.unacknowledged += std::mem::take(&mut world.counts.ready);
+        world.decide(&world.sample()).inputs.service_rate
+    });
+    assert_eq!(rate, Some(10.0));
+}
+
+#[test]
+fn replicas_of_an_unknown_rate_are_lowered_in_small_steps() {
+    let mut world = World::new(Config { service_rate: None, ..by_age(30) }, 10);
+    assert_eq!(world.seconds(200, 40).desired, 8);
+}
+
+#[test]
 fn as_long_as_no_rate_is_known_late_messages_double_the_replicas() {
     let mut world = World::new(Config { service_rate: None, ..by_age(10) }, 1);
     world.service = 0;
