@@ -16,7 +16,7 @@
 
 -behaviour(rabbit_mgmt_extension).
 
--export([dispatcher/0, web_ui/0]).
+-export([dispatcher/0, web_ui/0, log_filter/2]).
 -export([init/2, allowed_methods/2, is_authorized/2, content_types_provided/2, content_types_accepted/2, resource_exists/2,
          to_json/2, accept_content/2]).
 
@@ -36,8 +36,17 @@ allowed_methods(Request, {What, _} = State) when What =:= depths; What =:= queue
 allowed_methods(Request, State) -> {[<<"POST">>, <<"OPTIONS">>], Request, State}.
 
 is_authorized(Request0, {What, Context0}) ->
+    put(?MODULE, What),
     {Answer, Request, Context} = rabbit_mgmt_util:is_authorized_admin(Request0, Context0),
     {Answer, Request, {What, Context}}.
+
+%% Depths are read twice a second, and RabbitMQ would log each login. Failed logins are warnings, and stay. It runs in the process that logs.
+-spec log_filter(logger:log_event(), term()) -> stop | ignore.
+log_filter(#{level := Level}, _) ->
+    case {Level, get(?MODULE)} of
+        {info, depths} -> stop;
+        _ -> ignore
+    end.
 
 content_types_provided(Request, State) -> {[{<<"application/json">>, to_json}], Request, State}.
 
