@@ -129,8 +129,8 @@ old_certificate() (
     kubectl -n "$SYSTEM" create secret generic "${secret%:*}" --from-file={tls.crt,tls.key,ca.crt}
     kubectl -n "$SYSTEM" label secret "${secret%:*}" "$LABEL=true"
   done
-  rm -r "$PWD"
   edge 'tls: {mode: Secret, secretRef: {name: edge-certificate}}'
+  rm -r "$PWD"
 )
 old_certificate_is_fixed() { ready broker edge "$SYSTEM" && holds brokers edge "$SYSTEM" 'all(.status.conditions[]; .type != "CertificateExpiring")'; }
 

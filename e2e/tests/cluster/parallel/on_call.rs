@@ -304,3 +304,17 @@ async fn i8_a_report_has_no_credential() -> Result<()> {
 fn is_credential(key: &str) -> bool {
     ["password", "cookie", "tls.key", "ca.key", "uri", "admin.conf", "definitions.json"].iter().any(|secret| key.contains(secret))
 }
+
+#[tokio::test]
+async fn i10_status_shows_a_broker_that_serves_nothing() -> Result<()> {
+    with_test_context("on-call-broker", async |context| {
+        let output = Command::new(env!("CARGO_BIN_EXE_plugin"))
+            .args(["status", "--namespace", SYSTEM])
+            .env("KUBECONFIG", kubeconfig(context, Person::Administrator)?)
+            .output()
+            .await?;
+        ensure!(String::from_utf8_lossy(&output.stdout).contains(&format!("broker    {SYSTEM}/main")), "{output:?}");
+        Ok(())
+    })
+    .await
+}

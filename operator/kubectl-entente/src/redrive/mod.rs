@@ -37,12 +37,14 @@ const MAX_UNSETTLED: u32 = 1_000;
 #[serde(rename_all = "camelCase")]
 struct Summary {
     moved: u64,
-    /// Dead letters that stay: they do not match, or have no queue to go to.
+    /// Dead letters that were read and stay: they do not match, or have no queue to go to.
     stay: u64,
     /// Maximum number of messages that an earlier, killed run had sent already.
     duplicates_at_most: u64,
     /// The end of the queue was reached, or the limit.
     complete: bool,
+    /// The limit ended the run, so the rest of the queue was not read.
+    limit_reached: bool,
 }
 
 pub async fn redrive(arguments: &Redrive) -> Result<Outcome> {
@@ -61,7 +63,8 @@ pub async fn redrive(arguments: &Redrive) -> Result<Outcome> {
 }
 
 fn describe(summary: &Summary, from: &str) -> String {
-    let Summary { moved, stay, duplicates_at_most, complete } = summary;
+    let Summary { moved, stay, duplicates_at_most, complete, limit_reached } = summary;
+    let stay = if *complete && !limit_reached { stay.to_string() } else { "all others".to_owned() };
     let mut lines = vec![format!("{moved} messages sent, {stay} stay in {from}")];
     if *duplicates_at_most > 0 {
         lines.push(format!(
@@ -108,6 +111,7 @@ async fn send_back(cluster: &Cluster, access: &Access, found: &FoundQueue, from:
                 summary.moved += report.progress.moved;
                 summary.stay = report.progress.remaining();
                 summary.complete = matches!(report.end, End::QueueEnd | End::Limit);
+                summary.limit_reached = report.end == End::Limit;
                 break Ok(());
             }
             Err(failed) => {
@@ -122,8 +126,11 @@ async fn send_back(cluster: &Cluster, access: &Access, found: &FoundQueue, from:
         }
     };
     line.finish();
-    let Summary { moved, stay, .. } = summary;
-    author.record("Redrive", &format!("sent {moved} dead letters in {from} back; {stay} stay")).await?;
+    let moved = summary.moved;
+    // The first Event says who did it. Without this one the messages are sent all the same, which the person must learn.
+    if let Err(error) = author.record("Redrive", &format!("sent {moved} dead letters in {from} back")).await {
+        print_note(&format!("the result is in no Event: {}", error.root_cause()));
+    }
     outcome.with_context(|| format!("{moved} messages were sent, then it failed; no message is lost"))?;
     Ok(summary)
 }
@@ -180,8 +187,15 @@ mod tests {
     use super::*;
 
     #[test]
+    fn a_limit_does_not_make_the_queue_look_empty() {
+        let summary = Summary { moved: 2, complete: true, limit_reached: true, ..Summary::default() };
+        assert_eq!(describe(&summary, "orders.dead"), "2 messages sent, all others stay in orders.dead");
+    }
+
+    #[test]
     fn the_result_names_duplicates() {
-        let text = describe(&Summary { moved: 7, stay: 2, duplicates_at_most: 3, complete: true }, "orders.dead");
+        let text =
+            describe(&Summary { moved: 7, stay: 2, duplicates_at_most: 3, complete: true, limit_reached: false }, "orders.dead");
         assert!(text.starts_with("7 messages sent, 2 stay in orders.dead\nup to 3 of them were sent before"), "{text}");
         let text = describe(&Summary { moved: 7, complete: false, ..Summary::default() }, "orders.dead");
         assert!(text.ends_with("run the command again to continue") && !text.contains("up to"), "{text}");

@@ -112,10 +112,15 @@ fn pod_finding(pod: &Pod) -> Option<Finding> {
         .or_else(|| container.and_then(container_cause))
         .unwrap_or_else(|| ("NotReady".to_owned(), "the pod is not ready".to_owned()));
     let previous = if container.is_some_and(|container| container.restart_count > 0) { " --previous" } else { "" };
+    let next = if unscheduled.is_some() {
+        "kubectl get nodes: uncordon or repair the machine that has its volume, or make room there".to_owned()
+    } else {
+        format!("kubectl -n {namespace} logs {name}{previous}")
+    };
     Some(Finding {
         level: Level::AtRisk,
         kind: "Pod",
-        remedy: Some(format!("kubectl -n {namespace} describe pod {name}; kubectl -n {namespace} logs {name}{previous}")),
+        remedy: Some(format!("kubectl -n {namespace} describe pod {name}; {next}")),
         namespace,
         name,
         reason,

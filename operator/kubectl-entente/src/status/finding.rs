@@ -77,7 +77,8 @@ impl ObservedObject {
                 continue;
             }
             findings.push(Finding {
-                remedy: remedies::remedy(&condition.reason).map(str::to_owned),
+                remedy: remedies::remedy(&condition.reason)
+                    .map(|remedy| remedy.replace("broker=NAME", &format!("broker={}", self.name))),
                 since: Some(condition.last_transition_time.0),
                 ..self.finding(level, &condition.reason, condition.message.clone())
             });
@@ -103,7 +104,7 @@ impl ObservedObject {
             _ => return None,
         };
         let remedy = remedies::scaling_remedy(reason).map(str::to_owned);
-        Some(Finding { remedy, messages, ..self.finding(level, reason, decision.message.clone()) })
+        Some(Finding { remedy, messages, since: Some(decision.at.0), ..self.finding(level, reason, decision.message.clone()) })
     }
 
     fn backlog_findings(&self, backlog: &Backlog) -> Vec<Finding> {
@@ -236,7 +237,7 @@ mod tests {
             ObservedObject { is_scaled: true, decision, backlog: backlog(ready, 0, 0), ..observed(&[]) }.findings()
         };
         assert_eq!(findings("TargetNotFound", 0)[0].level, Level::Broken);
-        assert_eq!(findings("Paused", 9)[0].remedy.as_deref(), Some("Scale it to any other number."));
+        assert_eq!(findings("Paused", 9)[0].remedy.as_deref(), Some("Scale the workload to any other number."));
         assert!(findings("Paused", 0).is_empty() && findings("DownWindow", 9).is_empty());
     }
 

@@ -49,7 +49,9 @@ pub async fn status(arguments: &Status) -> Result<Outcome> {
     } else {
         let scope = if arguments.all_namespaces { Scope::All } else { Scope::Namespace(&cluster.namespace) };
         let found = objects::read(client, scope).await;
-        let names: BTreeSet<&str> = found.objects.iter().filter_map(|object| object.broker.as_deref()).collect();
+        let in_scope = objects::broker_names(client, scope).await;
+        let serving = found.objects.iter().filter_map(|object| object.broker.as_ref());
+        let names: BTreeSet<&str> = serving.chain(&in_scope).map(String::as_str).collect();
         let brokers = broker::serving(client, names).await;
         let title =
             if arguments.all_namespaces { "all namespaces".to_owned() } else { format!("namespace {}", cluster.namespace) };

@@ -2,6 +2,7 @@
 
 use std::fmt::Debug;
 
+use entente_core::resource::broker_key;
 use entente_crds::{Broker, Client, Queue, ServiceContract, Subscription, Topic};
 use kube::api::ListParams;
 use kube::{Api, Resource, ResourceExt};
@@ -85,6 +86,11 @@ pub async fn read(client: &kube::Client, scope: Scope<'_>) -> Objects {
         }
     });
     all
+}
+
+/// Returns the Brokers in the scope as `namespace/name`, whether they serve objects or not. Tenants often may not list them.
+pub async fn broker_names(client: &kube::Client, scope: Scope<'_>) -> Vec<String> {
+    list::<Broker>(client, scope).await.unwrap_or_default().iter().map(broker_key).collect()
 }
 
 /// Returns the form of a Broker that findings are about.

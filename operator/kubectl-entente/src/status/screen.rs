@@ -54,7 +54,7 @@ pub fn render(title: &str, overview: &Overview, with_namespaces: bool) -> String
     let fine: Vec<String> = fine.iter().map(|(kind, number)| format!("{} {kind}{}", count(*number), plural(*number))).collect();
     if !fine.is_empty() {
         let _ = write!(text, "\nfine: {}", fine.join(", "));
-    } else if findings.is_empty() {
+    } else if findings.is_empty() && unreadable.is_empty() && !matches!(operator, OperatorState::Down { .. }) {
         text.push_str("\nnothing needs attention");
     }
     without_control_characters(text.trim_end())
