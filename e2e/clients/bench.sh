@@ -1,8 +1,7 @@
 #!/usr/bin/env bash
 # bench.sh: what the broker's checks cost a Client that sends to a Queue by its name; target/bench/clients.json.
 # An administrator's user, whose messages are not checked, sends to the same Queue in turns.
-#
-#   BROKER  the Broker in entente-system that is measured (default: main)
+# The Broker has one node: with more, the node that a connection happens to reach changes its rate by a third.
 set -euo pipefail
 # shellcheck source=../lib.sh
 . "$(dirname "${BASH_SOURCE[0]}")/../lib.sh"
@@ -11,19 +10,20 @@ set -euo pipefail
 use_cluster
 LABEL=entente.dev/bench-clients
 NAME=bench-clients
-BROKER=${BROKER:-main}
+BROKER=bench-clients
 
 programs=$(e2e/clients/install.sh matrix)
 bindings=$(mktemp -d)
-trap 'rm -rf "$bindings"; kubectl delete namespaces -l "$LABEL" --ignore-not-found >/dev/null' EXIT
+trap 'rm -rf "$bindings"; remove_with_broker "$LABEL" "$BROKER"' EXIT
 # On one node and in no hurry to write: with less to do for a message, the checks are a larger part of it.
 {
   reference="brokerRef: {name: $BROKER, namespace: $SYSTEM}"
+  object "$LABEL" Broker "$BROKER" "$SYSTEM" "{replicas: 1, storage: {size: 2Gi}, allowedNamespaces: {from: All}}"
   namespace "$LABEL" "$NAME"
   object "$LABEL" Queue orders "$NAME" "{$reference, type: Classic, deletionPolicy: Delete}"
   object "$LABEL" Client service "$NAME" "{$reference, access: [{name: orders, queueRef: {name: orders}, verbs: [Send, Receive]}]}"
 } | kubectl apply -f - >/dev/null
-wait_ready client.entente.dev service "$NAME" 60
+wait_ready client.entente.dev service "$NAME" 180
 mounted "$NAME" service-binding "$bindings/client"
 
 mkdir "$bindings/client/admin"

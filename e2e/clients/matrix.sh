@@ -66,9 +66,7 @@ clean() {
   kill $(jobs -p) 2>/dev/null || true
   rm -rf "$bindings"
   [ -z "${KEEP:-}" ] || return 0
-  kubectl delete namespaces -l "$LABEL" --ignore-not-found >/dev/null
-  kubectl -n "$SYSTEM" delete brokers.entente.dev "$BROKER" --ignore-not-found >/dev/null
-  kubectl -n "$SYSTEM" delete persistentvolumeclaims "data-$BROKER-broker-0" --ignore-not-found >/dev/null
+  remove_with_broker "$LABEL" "$BROKER"
 }
 
 run() {

@@ -11,6 +11,13 @@ namespace() {
   printf -- '---\napiVersion: v1\nkind: Namespace\nmetadata: {name: %s, labels: {%s: "true", entente.dev/e2e: "true"}}\n' "$2" "$1"
 }
 
+# remove_with_broker LABEL BROKER: deletes the namespaces with this label, and their Broker of one node.
+remove_with_broker() {
+  kubectl delete namespaces -l "$1" --ignore-not-found >/dev/null
+  kubectl -n "$SYSTEM" delete brokers.entente.dev "$2" --ignore-not-found >/dev/null
+  kubectl -n "$SYSTEM" delete persistentvolumeclaims "data-$2-broker-0" --ignore-not-found >/dev/null
+}
+
 # mounted NAMESPACE SECRET FOLDER: writes a file for each key.
 mounted() {
   local key value

@@ -23,7 +23,7 @@ import (
 const (
 	queue = "orders"
 	// Each of them a second or so. One takes its turn first, then the other.
-	turns    = 12
+	turns    = 24
 	messages = 20_000
 	// Messages without an answer.
 	window = 500
