@@ -165,6 +165,12 @@ fn rests(load: u64, service: u64, replicas: u32, age: i64, by_count: bool, given
     Ok(())
 }
 
+#[test]
+fn p2_a_rate_is_learned_although_the_depth_raises_replicas_within_seconds() {
+    rests(33, 17, 2, 20, true, false).unwrap();
+    rests(46, 19, 1, 44, true, false).unwrap();
+}
+
 /// The first change comes after 50 minutes.
 #[test]
 fn p2_a_load_just_above_what_there_is_comes_to_rest() {

@@ -207,7 +207,11 @@ fn observe_queue(config: &Config, state: &mut State, counts: &QueueCounts, targe
             // However short the interval is, the broker's counts may be a second apart.
             state.service.notice_recovery(acknowledged, f64::from(spec.max(1)) * seconds.max(1.0));
             let waiting = last.ready > 0 && counts.ready > 0;
-            let steady = state.watched - state.steady >= STEADY;
+            // The backlog that shows the first rate may last only seconds, if `messagesPerReplica` raises the replicas. So it also
+            // counts while they are known to be at work: they remain of more, or have each settled several messages.
+            let are_at_work = state.most.get() > Some(spec) || acknowledged >= 4.0 * f64::from(ready_replicas);
+            let is_first = state.service.rate(config.service_rate).is_none() && last.ready_replicas == ready_replicas;
+            let steady = state.watched - state.steady >= STEADY || (is_first && are_at_work);
             if ready_replicas > 0 && steady && !state.downstream.is_suspect(ready_replicas) {
                 // Only the start of the interval decides whether replicas were saturated. By chance, a slow interval is
                 // more likely to end with a queue. Judging by the end would learn a rate that is too low.
