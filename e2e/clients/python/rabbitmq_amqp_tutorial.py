@@ -76,7 +76,7 @@ class Retry(AMQPMessagingHandler):
             self.delivery_context.accept(event)
             retried.set()
         else:
-            self.delivery_context.requeue_with_annotations(event, {"x-opt-reason": "busy"})
+            self.delivery_context.requeue(event)
 
 
 replied, retried = threading.Event(), threading.Event()
