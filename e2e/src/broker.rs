@@ -33,6 +33,8 @@ pub struct BrokerAccess {
 
 /// Time limit of an HTTP request. RabbitMQ creates a virtual host on every node before it responds.
 const TIME_LIMIT: Duration = Duration::from_mins(1);
+/// How often a PUT or POST is repeated if what it refers to is not found.
+const CATCH_UP_TRIES: u32 = 20;
 
 impl BrokerAccess {
     /// Returns access to the Broker of this name.
@@ -166,10 +168,22 @@ impl BrokerAccess {
     }
 
     async fn call(&self, method: Method, path: &str, body: Option<Value>) -> Result<(StatusCode, String)> {
+        // Each request may reach another node, which may not know yet what the request before has created.
+        for _ in 0..CATCH_UP_TRIES {
+            let answer = self.call_once(method.clone(), path, body.as_ref()).await?;
+            if answer.0 != StatusCode::NOT_FOUND || body.is_none() {
+                return Ok(answer);
+            }
+            tokio::time::sleep(Duration::from_millis(100)).await;
+        }
+        self.call_once(method, path, body.as_ref()).await
+    }
+
+    async fn call_once(&self, method: Method, path: &str, body: Option<&Value>) -> Result<(StatusCode, String)> {
         let url = format!("{}/api/{path}", self.base);
         let mut request = self.http.request(method, url).basic_auth(&self.username, Some(&self.password));
         if let Some(body) = body {
-            request = request.json(&body);
+            request = request.json(body);
         }
         let answer = request.send().await?;
         Ok((answer.status(), answer.text().await?))

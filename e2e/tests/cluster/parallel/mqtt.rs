@@ -2,6 +2,7 @@
 
 use anyhow::{Context, Result, ensure};
 use entente_amqp::{Outcome, Outgoing, address};
+use entente_core::client::diff::CLOSING;
 use entente_crds::{Broker, Client, Queue};
 use entente_e2e::amqp::{drain, send_to};
 use entente_e2e::broker::BrokerAccess;
@@ -101,6 +102,11 @@ async fn meet(context: &TestContext, programs: &Clients, broker: &BrokerAccess, 
     let limits = broker.get(&permission).await?;
     broker.delete(&permission).await?;
     wait_until("the limits are back", seconds(10), async || Ok(broker.get(&permission).await? == limits)).await?;
+    // The operator then closes the user's connections, which may have used the gap.
+    let is_marked = async || {
+        anyhow::Ok(broker.get(&format!("users/{user}")).await?.context("no user")?["tags"].to_string().contains(CLOSING))
+    };
+    wait_until("the connections are closed", seconds(30), async || Ok(!is_marked().await?)).await?;
 
     // From MQTT to MQTT, and to a Queue that is bound to MQTT's exchange.
     let key = json!({"routing_key": "meters.#"});
