@@ -20,6 +20,10 @@ use crate::rabbitmq::queue_depths::DepthClients;
 const INTERVAL: Duration = Duration::from_millis(500);
 /// With thousands of queues, a read takes long. Pauses between the reads limit them to one fifth of the time.
 const READ_TIME_DIVISOR: u32 = 5;
+/// While all queues sleep, reads only find what the broker failed to announce. So they get a smaller share of the time, down to one
+/// in [`LONGEST_INTERVAL_ASLEEP`].
+const READ_TIME_DIVISOR_ASLEEP: u32 = 100;
+const LONGEST_INTERVAL_ASLEEP: Duration = Duration::from_secs(2);
 /// Age at which depths are too old to decide on.
 pub const MAX_AGE: Duration = Duration::from_secs(5);
 
@@ -35,6 +39,12 @@ pub struct Depths {
 }
 
 impl Depths {
+    /// Returns whether nothing changed since the read before, and the broker would announce the first message of every queue.
+    fn is_asleep(&self, before: &Self) -> bool {
+        let is_announced = |gauge: &QueueMetrics| gauge.consumers == 0 && gauge.traffic.is_some();
+        self.read_at.is_some() && self.gauges.values().all(is_announced) && self.gauges == before.gauges
+    }
+
     /// Returns the sum over several queues. A queue with partitions consists of several queues at the broker.
     pub fn reading(&self, virtual_host: &str, queues: &[String]) -> Reading {
         match self.read_at {
@@ -139,23 +149,31 @@ async fn read_depths(
     let mut clients = DepthClients::default();
     loop {
         let begin = Instant::now();
+        let mut is_asleep = false;
         let declared = shared.brokers.get(&kube::runtime::reflector::ObjectRef::from_obj(broker.as_ref()));
         if let Some(declared) = declared.filter(|declared| declared.uid().as_ref() == Some(&uid)) {
             clients.update(&shared.connections, &declared, &cluster_domain).await;
             let virtual_hosts = virtual_hosts.borrow().clone();
             let gauges = clients.read(&virtual_hosts).await;
             let depths = Depths { read_at: gauges.is_some().then_some(begin), gauges: gauges.unwrap_or_default() };
+            is_asleep = depths.is_asleep(&sender.borrow());
             if sender.send(Arc::new(depths)).is_err() {
                 return;
             }
         }
         let took = begin.elapsed();
         tokio::select! {
-            () = sleep(INTERVAL.saturating_sub(took).max(took * (READ_TIME_DIVISOR - 1))) => {}
+            () = sleep(pause(took, is_asleep)) => {}
             // Even then, reads take at most half of the time, however many queues get their first message.
             () = first_message(&shared, &broker) => sleep((2 * took).saturating_sub(begin.elapsed())).await,
         }
     }
+}
+
+/// Returns the pause after a read that took so long.
+fn pause(took: Duration, is_asleep: bool) -> Duration {
+    let interval = if is_asleep { (took * READ_TIME_DIVISOR_ASLEEP).clamp(INTERVAL, LONGEST_INTERVAL_ASLEEP) } else { INTERVAL };
+    interval.max(took * READ_TIME_DIVISOR).saturating_sub(took)
 }
 
 /// Waits until a queue of this Broker without consumers gets its first message.
@@ -181,6 +199,8 @@ impl Depths {
 
 #[cfg(test)]
 mod tests {
+    use entente_broker::queue_metrics::Traffic;
+
     use super::*;
 
     fn depths(at: Option<Instant>, gauges: &[(&str, u64)]) -> Depths {
@@ -209,5 +229,23 @@ mod tests {
         };
         assert_eq!(read(&["a", "b"]), (5, false));
         assert_eq!(read(&["a", "b", "c"]), (5, true));
+    }
+
+    #[test]
+    fn many_sleeping_queues_are_read_less_often() {
+        let pause = |took, is_asleep| pause(Duration::from_millis(took), is_asleep).as_millis();
+        assert_eq!([pause(2, false), pause(30, false), pause(200, false)], [498, 470, 800]);
+        assert_eq!([pause(2, true), pause(30, true), pause(600, true)], [498, 1_970, 2_400]);
+    }
+
+    #[test]
+    fn a_queue_whose_first_message_is_not_announced_keeps_the_reads_frequent() {
+        let of = |gauge| Depths { read_at: Some(Instant::now()), gauges: [(QueueName::default(), gauge)].into() };
+        let quorum = QueueMetrics { traffic: Some(Traffic::default()), ..QueueMetrics::default() };
+        assert!(of(quorum).is_asleep(&of(quorum)));
+        assert!(!of(QueueMetrics { ready: 1, ..quorum }).is_asleep(&of(quorum)));
+        for gauge in [QueueMetrics { consumers: 1, ..quorum }, QueueMetrics { traffic: None, ..quorum }] {
+            assert!(!of(gauge).is_asleep(&of(gauge)));
+        }
     }
 }
