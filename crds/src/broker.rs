@@ -3,6 +3,9 @@
 // Each is a switch of its own in the API; the derive copies the struct, so an attribute on it is not enough.
 #![allow(clippy::struct_excessive_bools)]
 
+mod pods;
+mod services;
+
 use std::collections::BTreeMap;
 
 use k8s_openapi::api::core::v1::{ResourceRequirements, Toleration};
@@ -11,6 +14,8 @@ use kube::{CustomResource, KubeSchema};
 use schemars::JsonSchema;
 use serde::{Deserialize, Serialize};
 
+pub use self::pods::Pods;
+pub use self::services::{ExternalAccess, ServiceMetadata, ServiceType, TrafficPolicy};
 use crate::queue::LocalRef;
 use crate::units::{ByteSize, DurationText};
 
@@ -86,6 +91,19 @@ pub struct BrokerSpec {
     /// Where the nodes run.
     #[serde(default)]
     pub placement: Placement,
+    /// Additions to the pods of the nodes. A change restarts the nodes, one by one.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub pods: Option<Box<Pods>>,
+    /// Additions to the Service that clients in the cluster connect to.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub service: Option<ServiceMetadata>,
+    /// A second Service, `<name>-external`, for clients outside the cluster. It has the ports of clients alone, and needs TLS.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub external_access: Option<ExternalAccess>,
+    /// When the feature flags that a new RabbitMQ release brings are enabled, which ends the way back to the release before. Without it:
+    /// `EnableAfterAnHour`.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub feature_flags: Option<FeatureFlags>,
     /// How many nodes voluntary work may take down.
     #[serde(default)]
     pub disruption: Disruption,
@@ -117,6 +135,18 @@ fn default_replicas() -> i32 {
 
 fn default_orphan_retention() -> DurationText {
     DurationText("168h".into())
+}
+
+/// When new feature flags of RabbitMQ are enabled.
+#[derive(Clone, Copy, Debug, Default, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
+pub enum FeatureFlags {
+    /// When all nodes have run the new release for an hour.
+    #[default]
+    EnableAfterAnHour,
+    /// As soon as all nodes run the new release.
+    EnableAtOnce,
+    /// Not until this is changed.
+    Hold,
 }
 
 /// A volume for each node.
@@ -158,6 +188,10 @@ pub struct Tls {
     /// Broker's Service names and the nodes' names.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub secret_ref: Option<LocalRef>,
+    /// Further DNS names and IP addresses in the certificate of mode `SelfIssued`, such as those that clients outside the cluster connect to.
+    #[serde(default, skip_serializing_if = "Vec::is_empty")]
+    #[schemars(length(max = 32), inner(length(min = 1, max = 253)))]
+    pub additional_names: Vec<String>,
 }
 
 /// Where a certificate comes from.

@@ -113,7 +113,7 @@ mod tests {
     fn every_example_is_read() {
         let examples = Path::new(env!("CARGO_MANIFEST_DIR")).join("../examples");
         let words: Vec<String> = read(&examples.join("orders-and-billing")).unwrap().iter().map(ToString::to_string).collect();
-        assert_eq!(words[..3], ["Namespace orders", "Namespace billing", "Topic orders/orders"]);
+        assert_eq!(words[..3], ["Namespace orders", "Namespace billing", "RoleBinding orders/entente-clients"]);
         let jobs = read(&examples.join("orders-and-billing/jobs")).unwrap();
         // YAML aliases are resolved.
         let containers = &jobs[0].object.data["spec"]["template"]["spec"]["containers"];

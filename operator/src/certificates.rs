@@ -3,6 +3,7 @@
 //! Each Broker has a CA of its own, so that a client that trusts one Broker trusts no other. All decisions depend only on the content of the
 //! Secrets and on the time: a restart of the operator changes nothing.
 
+use std::net::IpAddr;
 use std::time::Duration;
 
 use entente_core::broker::secrets::KeyPair;
@@ -167,16 +168,12 @@ fn has_key_of(pair: &KeyPair, certificate: &X509Certificate<'_>) -> bool {
 
 fn covers(certificate: &X509Certificate<'_>, hosts: &[String]) -> bool {
     let Ok(Some(names)) = certificate.subject_alternative_name() else { return false };
-    let names: Vec<&str> = names
-        .value
-        .general_names
-        .iter()
-        .filter_map(|name| match name {
-            GeneralName::DNSName(name) => Some(*name),
-            _ => None,
-        })
-        .collect();
-    hosts.iter().all(|host| names.contains(&host.as_str()))
+    let has = |name: GeneralName<'_>| names.value.general_names.contains(&name);
+    hosts.iter().all(|host| match host.parse() {
+        Ok(IpAddr::V4(address)) => has(GeneralName::IPAddress(&address.octets())),
+        Ok(IpAddr::V6(address)) => has(GeneralName::IPAddress(&address.octets())),
+        Err(_) => has(GeneralName::DNSName(host)),
+    })
 }
 
 #[cfg(test)]
@@ -190,7 +187,7 @@ mod tests {
     }
 
     fn hosts() -> Vec<String> {
-        ["main.messaging.svc", "*.main-nodes.messaging.svc", "localhost"].map(str::to_owned).to_vec()
+        ["main.messaging.svc", "*.main-nodes.messaging.svc", "localhost", "192.0.2.7", "2001:db8::7"].map(str::to_owned).to_vec()
     }
 
     #[test]

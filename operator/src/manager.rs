@@ -215,6 +215,8 @@ impl Manager {
         };
         let broker_settings = BrokerSettings {
             image: settings.broker_image.clone(),
+            image_pull_secrets: settings.image_pull_secrets.clone(),
+            assigned_user_ids: settings.assigned_user_ids,
             cluster_domain: settings.cluster_domain.clone(),
             operator_namespace: settings.namespace.clone(),
             namespaces,
@@ -322,6 +324,7 @@ impl Manager {
 
     fn client_context(&self) -> Arc<ClientContext> {
         Arc::new(ClientContext {
+            opt_in: self.settings.opt_in(),
             shared: Arc::clone(&self.shared),
             last_statuses: LastStatuses::default(),
             queues: self.watches.queues.objects.clone(),

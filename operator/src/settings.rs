@@ -4,6 +4,7 @@ use std::net::SocketAddr;
 use std::time::Duration;
 
 use clap::{Args, Parser, Subcommand, ValueEnum};
+use entente_core::client::secret::OptIn;
 use entente_crds::units::DurationText;
 
 use crate::server::admission::{CertificateIssuer, ServiceNames};
@@ -83,6 +84,18 @@ pub struct RunSettings {
     /// Image of Brokers that name none.
     #[arg(long, env = "ENTENTE_BROKER_IMAGE")]
     pub broker_image: String,
+    /// Secrets with which Brokers in the operator's namespace pull their image, separated by commas.
+    #[arg(long, env = "ENTENTE_IMAGE_PULL_SECRETS", value_delimiter = ',')]
+    pub image_pull_secrets: Vec<String>,
+    /// Leave the user and the groups of the Brokers' pods to the cluster, as OpenShift demands.
+    #[arg(long, env = "ENTENTE_ASSIGNED_USER_IDS", default_value_t = false, action = clap::ArgAction::Set)]
+    pub assigned_user_ids: bool,
+    /// The operator's ServiceAccount, for messages that say whom to give a permission.
+    #[arg(long, env = "ENTENTE_SERVICE_ACCOUNT", default_value = "entente-operator")]
+    pub service_account: String,
+    /// The ClusterRole that a team binds to have Clients in its namespace, for the message that says so.
+    #[arg(long, env = "ENTENTE_CLIENTS_ROLE", default_value = "entente-operator-clients")]
+    pub clients_role: String,
     /// Namespaces in which Brokers may run, separated by commas; `*` for every one.
     #[arg(long, env = "ENTENTE_BROKER_NAMESPACES", default_value = "", value_delimiter = ',')]
     pub broker_namespaces: Vec<String>,
@@ -139,6 +152,11 @@ impl RunSettings {
     /// Returns the names of the objects of the external scaler for KEDA.
     pub fn keda_names(&self) -> ServiceNames {
         self.names(&self.keda_name)
+    }
+
+    /// Returns what a team binds to have Clients in its namespace.
+    pub fn opt_in(&self) -> OptIn {
+        OptIn { cluster_role: self.clients_role.clone(), service_account: format!("{}:{}", self.namespace, self.service_account) }
     }
 
     fn names(&self, name: &str) -> ServiceNames {

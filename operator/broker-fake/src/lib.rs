@@ -234,4 +234,12 @@ impl NodeAdmin for FakeBroker {
     async fn close_connections(&self, _: &str, _: u32) -> Result<u32, AdminError> {
         Ok(0)
     }
+
+    async fn disabled_feature_flags(&self) -> Result<Vec<String>, AdminError> {
+        Ok(Vec::new())
+    }
+
+    async fn enable_feature_flags(&self) -> Result<(), AdminError> {
+        Ok(())
+    }
 }

@@ -24,4 +24,10 @@ pub trait NodeAdmin: Send + Sync {
 
     /// Closes up to `limit` client connections of a node. Returns how many were closed.
     async fn close_connections(&self, node: &str, limit: u32) -> Result<u32, AdminError>;
+
+    /// Returns the stable feature flags that are off; none if the image is too old to report them.
+    async fn disabled_feature_flags(&self) -> Result<Vec<String>, AdminError>;
+
+    /// Enables all stable feature flags. The broker refuses it unless all members run the same release.
+    async fn enable_feature_flags(&self) -> Result<(), AdminError>;
 }

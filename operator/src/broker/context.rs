@@ -19,6 +19,10 @@ use crate::rabbitmq::probe::BrokerProbe;
 pub struct BrokerSettings {
     /// Image of Brokers without `spec.image`.
     pub image: String,
+    /// Secrets in the operator's namespace with which images are pulled.
+    pub image_pull_secrets: Vec<String>,
+    /// Whether the cluster gives each pod its user and groups.
+    pub assigned_user_ids: bool,
     /// DNS domain of the Kubernetes cluster.
     pub cluster_domain: String,
     pub operator_namespace: String,
@@ -53,6 +57,8 @@ pub(super) struct Memory {
     pub growing_since: Option<Timestamp>,
     /// Expiry of the user's own server certificate, if the Broker has one.
     pub certificate_expiry: Option<Timestamp>,
+    /// When the last node became ready, if no feature flag was off after that. Only a restart brings new flags.
+    pub feature_flags_complete: Option<Timestamp>,
 }
 
 /// A refusal of the API server to grow a volume.

@@ -6,6 +6,7 @@ pub mod controller;
 pub mod events;
 mod external;
 mod failover;
+mod feature_flags;
 pub mod maintenance;
 pub mod node_health;
 pub mod observe;

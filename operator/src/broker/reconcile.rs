@@ -6,6 +6,7 @@
 //! Brokers have no finalizer. Kubernetes deletes everything that the Broker owns; the volumes are not owned, and remain. So nothing here can
 //! delay a deletion (invariant I4).
 
+use entente_core::broker::feature_flags::State;
 use entente_core::broker::names;
 use entente_core::broker::status::Observations;
 use entente_core::resource::is_paused;
@@ -14,7 +15,7 @@ use jiff::Timestamp;
 
 use super::context::{BrokerContext, Scope};
 use super::outcome::{Error, Outcome};
-use super::{external, maintenance, observe, resources, status, volumes};
+use super::{external, feature_flags, maintenance, observe, resources, status, volumes};
 
 pub async fn reconcile(broker: &Broker, ctx: &BrokerContext) -> Result<Outcome, Error> {
     // On the heap: otherwise the future of every caller would have room for all the objects.
@@ -56,11 +57,13 @@ async fn reconcile_in_steps(broker: &Broker, ctx: &BrokerContext) -> Result<Outc
     let nodes = observe::nodes(scope, &set).await?;
     let mut missing = observe::missing(scope, &nodes).await?;
 
-    // Take the next step of planned work, and grow the volumes.
+    // Take the next step of planned work, grow the volumes, and finish an upgrade.
     let mut work = maintenance::no_work(&last_status);
+    let mut flags = State::Unknown;
     if not_ready.is_none() {
         work = maintenance::maintain(scope, &nodes).await?;
         missing.storage = volumes::grow(scope).await?;
+        flags = feature_flags::reconcile(scope, &nodes).await;
     }
 
     // Write the status, and publish its changes as Events.
@@ -70,6 +73,7 @@ async fn reconcile_in_steps(broker: &Broker, ctx: &BrokerContext) -> Result<Outc
         answer: nodes.answer(),
         why_not_ready: not_ready.as_ref(),
         work: &work,
+        feature_flags: &flags,
         missing: &missing,
         certificate_expiry: ctx.remember(identity.uid, |memory| memory.certificate_expiry),
         cluster_domain: &ctx.settings.cluster_domain,

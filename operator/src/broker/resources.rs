@@ -5,12 +5,13 @@ use entente_core::broker::{
 };
 use entente_core::resource::NotReady;
 use k8s_openapi::api::apps::v1::StatefulSet;
+use k8s_openapi::api::core::v1::Service;
 
 use super::context::Scope;
 use super::outcome::{Error, Stop};
 use super::secrets::{self, Secrets};
 use super::volumes::volume_claims;
-use crate::k8s::apply::{apply, read_owned};
+use crate::k8s::apply::{apply, delete_owned, read_owned};
 
 /// Creates and changes the objects of a Broker.
 ///
@@ -52,6 +53,8 @@ async fn apply_all(scope: Scope<'_>, live: Option<&StatefulSet>) -> Result<State
     let inputs = Inputs {
         size: stateful_set::size(broker, live),
         image: &settings.image,
+        image_pull_secrets: &settings.image_pull_secrets,
+        assigned_user_ids: settings.assigned_user_ids,
         cluster_domain: &settings.cluster_domain,
         operator_namespace: &settings.operator_namespace,
         credentials: Some(&admin_uid),
@@ -61,6 +64,10 @@ async fn apply_all(scope: Scope<'_>, live: Option<&StatefulSet>) -> Result<State
     apply(client, identity, &config_map::build(broker, identity, &inputs)).await?;
     apply(client, identity, &services::headless(broker, identity)).await?;
     apply(client, identity, &services::client(broker, identity)).await?;
+    match services::external(broker, identity) {
+        Some(service) => drop(apply(client, identity, &service).await?),
+        None => delete_owned::<Service>(client, identity, &names::external_service(identity.name)).await?,
+    }
     apply(client, identity, &disruption_budget::build(broker, identity)).await?;
     apply(client, identity, &network_policy::build(broker, identity, inputs.operator_namespace)).await?;
     let (_, set) = apply(client, identity, &stateful_set::build(broker, identity, &inputs)).await?;

@@ -2,6 +2,7 @@
 
 use std::time::Duration;
 
+use entente_core::broker::feature_flags;
 use entente_core::broker::maintenance::planned_work;
 use entente_core::broker::status::{self, Answer, Missing, Observations};
 use entente_core::conditions;
@@ -58,6 +59,7 @@ pub async fn report_without_nodes(scope: Scope<'_>, not_ready: Option<&NotReady>
         answer: Answer::NotAsked,
         why_not_ready: not_ready,
         work: &maintenance::no_work(scope.last_status),
+        feature_flags: &feature_flags::State::Unknown,
         missing: &Missing::default(),
         certificate_expiry: None,
         cluster_domain: &scope.ctx.settings.cluster_domain,

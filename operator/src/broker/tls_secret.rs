@@ -31,7 +31,9 @@ pub async fn ensure(
         TlsMode::Disabled => Ok(None),
         TlsMode::SelfIssued => {
             let ca = ensure_ca(client, identity, now).await?;
-            ensure_server_certificate(client, identity, &ca, cluster_domain, now).await?;
+            let mut hosts = certificate_hosts::hosts(identity, cluster_domain);
+            hosts.extend(broker.spec.tls.additional_names.iter().filter_map(|name| certificate_hosts::normalize(name)));
+            ensure_server_certificate(client, identity, &ca, &hosts, now).await?;
             Ok(None)
         }
         TlsMode::Secret => check_user_secret(client, broker, identity).await,
@@ -70,18 +72,19 @@ async fn ensure_server_certificate(
     client: &Client,
     identity: Identity<'_>,
     ca: &KeyPair,
-    cluster_domain: &str,
+    hosts: &[String],
     now: Timestamp,
 ) -> Result<(), Stop> {
-    let hosts = certificate_hosts::hosts(identity, cluster_domain);
     let stored = read(client, identity, &names::tls_secret(identity.name)).await?;
     let trusted = stored.as_ref().and_then(|stored| secrets::text(stored, names::CA_CERTIFICATE_KEY)).unwrap_or_default();
     let current = stored.as_ref().and_then(|stored| key_pair(stored, names::CERTIFICATE_KEY, names::PRIVATE_KEY_KEY));
     let rotation = ca_rotation::rotation(&ca.certificate, &trusted, now);
-    let check = |ca: &str| current.as_ref().map(|current| certificates::check(current, ca, &hosts, now));
-    let verdict = match check(&ca.certificate) {
-        // Clients do not trust the new CA yet, and the certificate that the previous CA signed is still valid for some minutes.
-        Some(Verdict::Replace(_)) if !rotation.signs && rotation.previous.iter().any(|ca| check(ca) == Some(Verdict::Good)) => {
+    let check = |ca: &str, hosts| current.as_ref().map(|current| certificates::check(current, ca, hosts, now));
+    let verdict = match check(&ca.certificate, hosts) {
+        // Clients do not trust the new CA yet, and the certificate that the previous CA signed is still valid for some minutes. New names wait, too.
+        Some(Verdict::Replace(_))
+            if !rotation.signs && rotation.previous.iter().any(|ca| check(ca, &[]) == Some(Verdict::Good)) =>
+        {
             Some(Verdict::Good)
         }
         verdict => verdict,
@@ -93,7 +96,7 @@ async fn ensure_server_certificate(
             if let Some(Verdict::Replace(reason)) = verdict {
                 tracing::info!(namespace = identity.namespace, broker = identity.name, reason, "renewed the server certificate");
             }
-            certificates::issue(ca, &hosts, now)?
+            certificates::issue(ca, hosts, now)?
         }
     };
     let desired = secrets::server_certificate(identity, &certificate, &rotation.trusted);

@@ -6,6 +6,7 @@ use std::sync::{Arc, Mutex, PoisonError};
 use std::time::{Duration, Instant};
 
 use entente_core::broker_selection::Unresolved;
+use entente_core::client::secret::OptIn;
 use entente_crds::{Broker, Client, Queue, Subscription};
 use kube::ResourceExt;
 use kube::runtime::controller::Action;
@@ -25,6 +26,7 @@ pub struct ClientContext {
     /// The longest time between two reconciles of a Client, and between two reads of a broker's users.
     pub resync: Duration,
     pub password_times: PasswordTimes,
+    pub opt_in: OptIn,
 }
 
 impl Reconciler for ClientContext {

@@ -27,6 +27,8 @@ use crate::random_text::random_text;
 /// Requeue after this time where another owner has a Secret of that name. Mostly the owner is a Client that was just deleted, and
 /// the Secret is deleted soon.
 const FOREIGN_SECRET: Duration = Duration::from_secs(10);
+/// Requeue after this time where the Secret cannot be read. Nothing announces the RoleBinding that allows it.
+const FORBIDDEN_SECRET: Duration = Duration::from_secs(10);
 
 /// The Secrets that a Client has before they are written.
 pub struct StoredSecrets {
@@ -47,7 +49,7 @@ impl Reconciliation<'_> {
                 return Err(self.stop_without_secret(client, summary, foreign_secret(name), FOREIGN_SECRET).await);
             }
             Err(error) => {
-                return Err(self.stop_without_secret(client, summary, self.unreadable(&error), self.ctx.resync).await);
+                return Err(self.stop_without_secret(client, summary, self.unreadable(&error), FORBIDDEN_SECRET).await);
             }
         };
         let former = if current.is_none() { self.read_former_secret(client).await? } else { None };
@@ -151,7 +153,7 @@ impl Reconciliation<'_> {
         let (name, virtual_host) = (&self.settings.secret, &self.virtual_host.name);
         let desired = secret(self.owner, name, record, self.endpoint, virtual_host, &summary.addresses);
         match secrets::write(self.ctx, stored.current.as_ref(), &desired).await {
-            Err(error) if is_forbidden(&error) => Err(self.report(self.unreadable(&error), self.ctx.resync)),
+            Err(error) if is_forbidden(&error) => Err(self.report(self.unreadable(&error), FORBIDDEN_SECRET)),
             result => Ok(result?),
         }
     }
@@ -165,7 +167,7 @@ impl Reconciliation<'_> {
 
     fn unreadable(&self, error: &kube::Error) -> Outcome {
         if is_forbidden(error) {
-            return forbidden_secret(self.owner.namespace);
+            return forbidden_secret(self.owner.namespace, &self.ctx.opt_in);
         }
         let message = format!("the Secret {} cannot be read: {error}", self.settings.secret);
         Outcome::Unreachable { reason: reasons::FORBIDDEN, message }

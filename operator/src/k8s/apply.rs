@@ -7,7 +7,7 @@ use entente_core::broker::names::Identity;
 use entente_core::subset;
 use entente_crds::meta::MANAGER;
 use k8s_openapi::NamespaceResourceScope;
-use kube::api::{Api, Patch, PatchParams};
+use kube::api::{Api, DeleteParams, Patch, PatchParams, Preconditions};
 use kube::{Client, Resource, ResourceExt};
 use serde::Serialize;
 use serde::de::DeserializeOwned;
@@ -113,6 +113,20 @@ pub async fn create<K: OwnedObject>(client: &Client, owner: Identity<'_>, desire
     let stored = api.create(&params, desired).await.map_err(|source| api_error::<K>(&name, "created", source))?;
     log::<K>(owner, &name, &Applied::Created);
     Ok(stored)
+}
+
+/// Deletes an object that a Broker no longer needs. An object of another owner is left alone (invariant I2).
+pub async fn delete_owned<K: OwnedObject>(client: &Client, owner: Identity<'_>, name: &str) -> Result<(), ApplyError> {
+    let uid = match read_owned::<K>(client, owner, name).await {
+        Ok(Some(live)) if live.meta().deletion_timestamp.is_none() => live.uid(),
+        Ok(_) | Err(ApplyError::NotOwned { .. }) => return Ok(()),
+        Err(error) => return Err(error),
+    };
+    let api: Api<K> = Api::namespaced(client.clone(), owner.namespace);
+    let params = DeleteParams::default().preconditions(Preconditions { uid, resource_version: None });
+    api.delete(name, &params).await.map_err(|source| api_error::<K>(name, "deleted", source))?;
+    tracing::info!(kind = %K::kind(&()), namespace = owner.namespace, name, broker = owner.name, "object deleted");
+    Ok(())
 }
 
 fn log<K: OwnedObject>(owner: Identity<'_>, name: &str, done: &Applied) {

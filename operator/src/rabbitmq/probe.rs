@@ -39,6 +39,10 @@ pub trait BrokerProbe: Send + Sync {
     /// Closes up to `limit` client connections of a node, by its name in RabbitMQ.
     async fn close_connections(&self, broker: &Broker, node: &str, limit: u32) -> Result<(), String>;
 
+    async fn disabled_feature_flags(&self, broker: &Broker) -> Result<Vec<String>, String>;
+
+    async fn enable_feature_flags(&self, broker: &Broker) -> Result<(), String>;
+
     /// Returns the state of an external broker, with the current data of its Secret. While the circuit breaker is
     /// open, the broker counts as [`Trouble::Silent`] without a reason.
     async fn probe_external(&self, broker: &Broker) -> Result<ObservedRabbitMq, ProbeError>;
@@ -137,6 +141,16 @@ impl BrokerProbe for ConnectionProbe {
             connection.maintain(|admin| admin.close_connections(node, limit)).await.map_err(|error| error.to_string())?;
         tracing::info!(broker = connection.key, node, closed, "closed client connections before a restart");
         Ok(())
+    }
+
+    async fn disabled_feature_flags(&self, broker: &Broker) -> Result<Vec<String>, String> {
+        let connection = self.connections.get(broker).await.map_err(|error| error.to_string())?;
+        connection.read(NodeAdmin::disabled_feature_flags).await.map_err(|error| error.to_string())
+    }
+
+    async fn enable_feature_flags(&self, broker: &Broker) -> Result<(), String> {
+        let connection = self.connections.get(broker).await.map_err(|error| error.to_string())?;
+        connection.maintain(NodeAdmin::enable_feature_flags).await.map_err(|error| error.to_string())
     }
 
     async fn probe_external(&self, broker: &Broker) -> Result<ObservedRabbitMq, ProbeError> {

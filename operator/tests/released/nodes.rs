@@ -19,6 +19,8 @@ fn today(broker: &Broker, identity: Identity<'_>) -> Vec<Value> {
     let inputs = Inputs {
         size: 3,
         image: "image",
+        image_pull_secrets: &[],
+        assigned_user_ids: false,
         cluster_domain: "cluster.local",
         operator_namespace: "entente-system",
         credentials: None,

@@ -50,6 +50,11 @@ pub fn example(part: &str) -> std::path::PathBuf {
     Path::new(env!("CARGO_MANIFEST_DIR")).join("../examples").join(part)
 }
 
+/// Returns whether an object is a namespace, or allows Clients in one.
+fn is_of_namespace(manifest: &Manifest) -> bool {
+    ["Namespace", "RoleBinding"].contains(&manifest.kind.as_str())
+}
+
 impl Stage {
     async fn clear(&self) -> Result<()> {
         let mut outcome = Ok(());
@@ -106,7 +111,7 @@ impl Stage {
     }
 
     async fn apply_namespaces(&self) -> Result<()> {
-        for manifest in self.declared.iter().filter(|manifest| manifest.kind == "Namespace") {
+        for manifest in self.declared.iter().filter(|manifest| is_of_namespace(manifest)) {
             manifest.apply(&self.cluster).await?;
         }
         Ok(())
@@ -114,7 +119,7 @@ impl Stage {
 
     /// What Entente serves.
     pub fn objects(&self) -> Vec<&Manifest> {
-        self.declared.iter().filter(|manifest| manifest.kind != "Namespace").collect()
+        self.declared.iter().filter(|manifest| !is_of_namespace(manifest)).collect()
     }
 
     pub async fn all_ready(&self, objects: &[&Manifest]) -> Result<Duration> {

@@ -103,6 +103,11 @@ struct Closed {
 }
 
 #[derive(Deserialize)]
+struct FeatureFlags {
+    disabled: Vec<String>,
+}
+
+#[derive(Deserialize)]
 struct Counted {
     messages: Messages,
 }
@@ -173,6 +178,15 @@ impl NodeAdmin for RabbitMq {
     async fn close_connections(&self, node: &str, limit: u32) -> Result<u32, AdminError> {
         let closed: Closed = self.http.post_for(&plugin_path("connections")?, &json!({"node": node, "most": limit})).await?;
         Ok(closed.closed)
+    }
+
+    async fn disabled_feature_flags(&self) -> Result<Vec<String>, AdminError> {
+        let flags = if_served(self.http.get::<FeatureFlags>(&plugin_path("feature-flags")?).await)?;
+        Ok(flags.map(|flags| flags.disabled).unwrap_or_default())
+    }
+
+    async fn enable_feature_flags(&self) -> Result<(), AdminError> {
+        self.http.post(&plugin_path("feature-flags")?, &json!({})).await
     }
 }
 

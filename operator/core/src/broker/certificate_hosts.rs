@@ -1,5 +1,7 @@
 //! Determines the host names in the nodes' certificate.
 
+use std::net::IpAddr;
+
 use super::names::{self, Identity};
 
 /// Returns every DNS name under which clients, the operator and the nodes themselves reach a node. The first is the
@@ -21,6 +23,21 @@ pub fn hosts(identity: Identity<'_>, cluster_domain: &str) -> Vec<String> {
     ]
 }
 
+/// Returns an entry of `tls.additionalNames` as it stands in a certificate; `None` if it is neither a DNS name nor an IP address.
+pub fn normalize(name: &str) -> Option<String> {
+    if let Ok(address) = name.parse::<IpAddr>() {
+        return Some(address.to_string());
+    }
+    let name = name.strip_suffix('.').unwrap_or(name).to_ascii_lowercase();
+    let is_valid = name.len() <= 253 && name.strip_prefix("*.").unwrap_or(&name).split('.').all(is_dns_label);
+    is_valid.then_some(name)
+}
+
+pub(super) fn is_dns_label(name: &str) -> bool {
+    let is_valid = |c: char| c.is_ascii_lowercase() || c.is_ascii_digit() || c == '-';
+    (1..=63).contains(&name.len()) && name.chars().all(is_valid) && !name.starts_with('-') && !name.ends_with('-')
+}
+
 #[cfg(test)]
 mod tests {
     use super::*;
@@ -31,6 +48,17 @@ mod tests {
         assert_eq!(hosts[0], "main.messaging.svc.cluster.local");
         for host in ["main", "main.messaging", "main.messaging.svc", "*.main-nodes.messaging.svc.cluster.local", "localhost"] {
             assert!(hosts.iter().any(|there| there == host), "{host}");
+        }
+    }
+
+    #[test]
+    fn further_names_are_taken_as_people_type_them() {
+        for (typed, name) in [("MQ.Example.com.", "mq.example.com"), ("*.example", "*.example"), ("2001:DB8:0::1", "2001:db8::1")]
+        {
+            assert_eq!(normalize(typed).as_deref(), Some(name));
+        }
+        for typed in ["", "*", "a..b", "mq.example:5671", "amqps://mq", "m q", "a.*.b", "ä.example"] {
+            assert_eq!(normalize(typed), None, "{typed}");
         }
     }
 }

@@ -27,6 +27,20 @@ pub fn owned(broker: Identity<'_>, name: String) -> ObjectMeta {
     }
 }
 
+/// Adds labels and annotations of the user. Entente's own keep their values.
+pub fn add(metadata: &mut ObjectMeta, labels: &BTreeMap<String, String>, annotations: &BTreeMap<String, String>) {
+    for (own, declared) in [(&mut metadata.labels, labels), (&mut metadata.annotations, annotations)] {
+        for (key, value) in declared {
+            own.get_or_insert_default().entry(key.clone()).or_insert_with(|| value.clone());
+        }
+    }
+}
+
+/// Returns whether Entente sets a label or annotation itself.
+pub fn is_reserved(key: &str) -> bool {
+    key.starts_with("entente.dev/") || labels("").contains_key(key)
+}
+
 /// Returns the owner reference that names the Broker as the controller.
 pub fn owner(broker: Identity<'_>) -> OwnerReference {
     OwnerReference {

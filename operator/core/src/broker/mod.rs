@@ -10,6 +10,7 @@ pub mod disruption_budget;
 pub mod events;
 pub mod external;
 pub mod failover;
+pub mod feature_flags;
 pub mod listeners;
 pub mod maintenance;
 pub mod metadata;
@@ -18,6 +19,7 @@ pub mod network_policy;
 pub mod observed;
 pub mod pod;
 pub mod pod_creation;
+mod pod_overrides;
 pub mod rabbitmq_conf;
 pub mod resources;
 pub mod secrets;
@@ -38,6 +40,10 @@ pub struct Inputs<'a> {
     pub size: i32,
     /// Image for Brokers that do not name one.
     pub image: &'a str,
+    /// Secrets in the operator's namespace with which images are pulled.
+    pub image_pull_secrets: &'a [String],
+    /// Whether the cluster gives each pod its user and groups, as OpenShift does.
+    pub assigned_user_ids: bool,
     pub cluster_domain: &'a str,
     /// Namespace of the operator, which must be able to reach the HTTP API.
     pub operator_namespace: &'a str,

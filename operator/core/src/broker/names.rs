@@ -31,6 +31,11 @@ pub fn client_service(broker: &str) -> String {
     broker.to_owned()
 }
 
+/// Returns the name of the Service for clients outside the cluster.
+pub fn external_service(broker: &str) -> String {
+    format!("{broker}-external")
+}
+
 /// Returns the name of the `ConfigMap` with RabbitMQ's configuration.
 pub fn config_map(broker: &str) -> String {
     format!("{broker}-config")

@@ -7,10 +7,10 @@ use entente_crds::broker::Spread;
 use entente_crds::meta::{CONFIG_HASH_ANNOTATION, RESTART_ANNOTATION};
 use k8s_openapi::api::core::v1::{
     Affinity, Capabilities, ConfigMapKeySelector, ConfigMapProjection, ConfigMapVolumeSource, Container, ContainerPort,
-    EmptyDirVolumeSource, EnvVar, EnvVarSource, KeyToPath, ObjectFieldSelector, PodAffinityTerm, PodAntiAffinity,
-    PodSecurityContext, PodSpec, PodTemplateSpec, Probe, ProjectedVolumeSource, SeccompProfile, SecretProjection,
-    SecretVolumeSource, SecurityContext, TCPSocketAction, TopologySpreadConstraint, Volume, VolumeMount, VolumeProjection,
-    WeightedPodAffinityTerm,
+    EmptyDirVolumeSource, EnvVar, EnvVarSource, KeyToPath, LocalObjectReference, ObjectFieldSelector, PodAffinityTerm,
+    PodAntiAffinity, PodSecurityContext, PodSpec, PodTemplateSpec, Probe, ProjectedVolumeSource, SeccompProfile,
+    SecretProjection, SecretVolumeSource, SecurityContext, TCPSocketAction, TopologySpreadConstraint, Volume, VolumeMount,
+    VolumeProjection, WeightedPodAffinityTerm,
 };
 use k8s_openapi::apimachinery::pkg::apis::meta::v1::ObjectMeta;
 use k8s_openapi::apimachinery::pkg::util::intstr::IntOrString;
@@ -18,7 +18,7 @@ use k8s_openapi::apimachinery::pkg::util::intstr::IntOrString;
 use super::listeners::Listener;
 use super::names::{self, Identity, ports};
 use super::rabbitmq_conf::{ADMIN_DIRECTORY, TLS_DIRECTORY};
-use super::{Inputs, config_map, listeners, metadata, resources, serving};
+use super::{Inputs, config_map, listeners, metadata, pod_overrides, resources, serving};
 
 /// Annotation with the uid of the admin Secret that the nodes must have read.
 pub const CREDENTIALS_ANNOTATION: &str = "entente.dev/credentials";
@@ -35,7 +35,7 @@ pub fn template(broker: &Broker, identity: Identity<'_>, inputs: &Inputs<'_>) ->
     let mut labels = metadata::labels(identity.name);
     // The template has the label, so that a pod that starts while no operator runs serves clients too (invariant I9).
     labels.extend(serving::label(true));
-    PodTemplateSpec {
+    let mut template = PodTemplateSpec {
         metadata: Some(ObjectMeta {
             labels: Some(labels),
             annotations: Some(annotations(broker, identity, inputs)),
@@ -46,9 +46,10 @@ pub fn template(broker: &Broker, identity: Identity<'_>, inputs: &Inputs<'_>) ->
             automount_service_account_token: Some(false),
             containers: vec![container(broker, identity, inputs)],
             enable_service_links: Some(false),
+            image_pull_secrets: image_pull_secrets(identity, inputs),
             node_selector: (!placement.node_selector.is_empty()).then(|| placement.node_selector.clone()),
             priority_class_name: placement.priority_class_name.clone(),
-            security_context: Some(pod_security()),
+            security_context: Some(pod_security(inputs)),
             termination_grace_period_seconds: Some(TERMINATION_SECONDS),
             tolerations: (!placement.tolerations.is_empty()).then(|| placement.tolerations.clone()),
             topology_spread_constraints: Some(vec![TopologySpreadConstraint {
@@ -62,7 +63,18 @@ pub fn template(broker: &Broker, identity: Identity<'_>, inputs: &Inputs<'_>) ->
             volumes: Some(volumes(broker, identity)),
             ..PodSpec::default()
         }),
+    };
+    if let Some(pods) = &broker.spec.pods {
+        pod_overrides::apply(&mut template, pods);
     }
+    template
+}
+
+/// Returns the pull secrets of the installation, if they are in the Broker's namespace. Elsewhere their names would lead nowhere, and would
+/// keep a pod from using those of its ServiceAccount.
+fn image_pull_secrets(identity: Identity<'_>, inputs: &Inputs<'_>) -> Option<Vec<LocalObjectReference>> {
+    let secrets = inputs.image_pull_secrets.iter().map(|name| LocalObjectReference { name: name.clone() });
+    (identity.namespace == inputs.operator_namespace && !inputs.image_pull_secrets.is_empty()).then(|| secrets.collect())
 }
 
 fn annotations(broker: &Broker, identity: Identity<'_>, inputs: &Inputs<'_>) -> BTreeMap<String, String> {
@@ -177,12 +189,13 @@ fn liveness_probe() -> Probe {
     }
 }
 
-fn pod_security() -> PodSecurityContext {
+fn pod_security(inputs: &Inputs<'_>) -> PodSecurityContext {
+    let user = (!inputs.assigned_user_ids).then_some(USER);
     PodSecurityContext {
         run_as_non_root: Some(true),
-        run_as_user: Some(USER),
-        run_as_group: Some(USER),
-        fs_group: Some(USER),
+        run_as_user: user,
+        run_as_group: user,
+        fs_group: user,
         // Kubernetes then does not set the owner of every file at each start, which is slow with millions of files.
         fs_group_change_policy: Some("OnRootMismatch".to_owned()),
         seccomp_profile: Some(SeccompProfile { type_: "RuntimeDefault".to_owned(), localhost_profile: None }),
@@ -426,5 +439,24 @@ mod tests {
             template(&main, names::identity(&main).unwrap(), &inputs)
         };
         assert_ne!(with("1"), with("2"));
+    }
+
+    fn in_namespace(namespace: &str, inputs: &Inputs<'_>) -> Value {
+        let main = broker("main", namespace, |_| {});
+        serde_json::to_value(template(&main, names::identity(&main).unwrap(), inputs).spec).unwrap()
+    }
+
+    #[test]
+    fn pull_secrets_of_the_chart_are_used_where_they_are() {
+        let inputs = Inputs { image_pull_secrets: &["registry".to_owned()], ..inputs() };
+        assert_eq!(in_namespace("entente-system", &inputs)["imagePullSecrets"], json!([{"name": "registry"}]));
+        assert_eq!(in_namespace("messaging", &inputs)["imagePullSecrets"], Value::Null);
+    }
+
+    #[test]
+    fn a_cluster_that_assigns_user_ids_finds_none_set() {
+        let context = &in_namespace("messaging", &Inputs { assigned_user_ids: true, ..inputs() })["securityContext"];
+        let keys: Vec<&String> = context.as_object().unwrap().keys().collect();
+        assert_eq!(keys, ["fsGroupChangePolicy", "runAsNonRoot", "seccompProfile"]);
     }
 }

@@ -1,7 +1,11 @@
-//! Builds the two Services of a Broker: one for clients, and a headless one for the DNS names of the nodes.
+//! Builds the Services of a Broker: those for clients, and a headless one for the DNS names of the nodes.
+
+use std::collections::BTreeMap;
 
 use entente_crds::Broker;
+use entente_crds::broker::{ExternalAccess, ServiceMetadata, ServiceType, TrafficPolicy};
 use k8s_openapi::api::core::v1::{Service, ServicePort, ServiceSpec};
+use k8s_openapi::apimachinery::pkg::apis::meta::v1::ObjectMeta;
 use k8s_openapi::apimachinery::pkg::util::intstr::IntOrString;
 
 use super::listeners::Listener;
@@ -14,18 +18,57 @@ pub fn client(broker: &Broker, identity: Identity<'_>) -> Service {
     let mut listeners = listeners::client_listeners(broker);
     listeners.extend(listeners::operational_listeners(broker));
     listeners.push(listeners::LOOK_LISTENER);
-    let mut selector = metadata::selector(identity.name);
-    selector.extend(serving::label(true));
     Service {
-        metadata: metadata::owned(identity, names::client_service(identity.name)),
+        metadata: with_declared(identity, names::client_service(identity.name), broker.spec.service.as_ref()),
         spec: Some(ServiceSpec {
             type_: Some("ClusterIP".to_owned()),
-            selector: Some(selector),
+            selector: Some(serving_nodes(identity)),
             ports: Some(service_ports(&listeners)),
             ..ServiceSpec::default()
         }),
         status: None,
     }
+}
+
+/// Builds the Service for clients outside the cluster, if one is declared. The HTTP API and the metrics stay inside.
+pub fn external(broker: &Broker, identity: Identity<'_>) -> Option<Service> {
+    let ExternalAccess { type_, metadata, load_balancer_class, load_balancer_source_ranges, external_traffic_policy } =
+        broker.spec.external_access.clone()?;
+    let type_ = match type_ {
+        ServiceType::LoadBalancer => "LoadBalancer",
+        ServiceType::NodePort => "NodePort",
+    };
+    let policy = match external_traffic_policy {
+        TrafficPolicy::Cluster => "Cluster",
+        TrafficPolicy::Local => "Local",
+    };
+    Some(Service {
+        metadata: with_declared(identity, names::external_service(identity.name), Some(&metadata)),
+        spec: Some(ServiceSpec {
+            type_: Some(type_.to_owned()),
+            selector: Some(serving_nodes(identity)),
+            ports: Some(service_ports(&listeners::client_listeners(broker))),
+            external_traffic_policy: Some(policy.to_owned()),
+            load_balancer_class,
+            load_balancer_source_ranges: Some(load_balancer_source_ranges).filter(|ranges| !ranges.is_empty()),
+            ..ServiceSpec::default()
+        }),
+        status: None,
+    })
+}
+
+fn with_declared(identity: Identity<'_>, name: String, declared: Option<&ServiceMetadata>) -> ObjectMeta {
+    let mut owned = metadata::owned(identity, name);
+    if let Some(ServiceMetadata { labels, annotations }) = declared {
+        metadata::add(&mut owned, labels, annotations);
+    }
+    owned
+}
+
+fn serving_nodes(identity: Identity<'_>) -> BTreeMap<String, String> {
+    let mut selector = metadata::selector(identity.name);
+    selector.extend(serving::label(true));
+    selector
 }
 
 /// Builds the headless Service, which gives each node a DNS name. The names also resolve before the nodes are ready,

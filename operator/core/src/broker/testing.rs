@@ -23,6 +23,8 @@ pub fn inputs() -> Inputs<'static> {
     Inputs {
         size: 3,
         image: "localhost/entente-broker:dev",
+        image_pull_secrets: &[],
+        assigned_user_ids: false,
         cluster_domain: "cluster.local",
         operator_namespace: "entente-system",
         credentials: None,

@@ -5,14 +5,15 @@
 use crate::resource::NotReady;
 use std::fmt::Display;
 
-use entente_crds::broker::{BrokerSpec, NamespacesFrom, TlsMode};
+use entente_crds::broker::{BrokerSpec, NamespacesFrom, ServiceType, TlsMode};
 use entente_crds::condition::reasons;
 use entente_crds::units::DurationText;
 use entente_crds::{Broker, broker};
 use k8s_openapi::api::apps::v1::StatefulSet;
 
+use super::certificate_hosts::{is_dns_label, normalize};
 use super::names::identity;
-use super::{additional_config, rabbitmq_conf, stateful_set};
+use super::{additional_config, metadata, rabbitmq_conf, stateful_set};
 use crate::k8s_quantity;
 
 const NAME_LIMIT: usize = 40;
@@ -34,6 +35,10 @@ pub fn validate(broker: &Broker) -> Result<(), NotReady> {
         default: _,
         allowed_namespaces,
         placement,
+        pods: _,
+        service: _,
+        external_access,
+        feature_flags: _,
         disruption,
         limits,
         orphan_retention,
@@ -57,8 +62,10 @@ pub fn validate(broker: &Broker) -> Result<(), NotReady> {
         problems.add("version is one to three numbers with dots, such as 4.3");
     }
     validate_storage(storage, &mut problems);
-    if (tls.mode == TlsMode::Secret) != tls.secret_ref.is_some() {
-        problems.add("tls: mode Secret needs secretRef, and the other modes take none");
+    validate_tls(tls, &mut problems);
+    validate_metadata(&broker.spec, &mut problems);
+    if let Some(access) = external_access {
+        validate_external_access(access, tls, &mut problems);
     }
     if (allowed_namespaces.from == NamespacesFrom::Selector) != allowed_namespaces.selector.is_some() {
         problems.add("allowedNamespaces: from: Selector needs a selector, and the others take none");
@@ -129,6 +136,45 @@ fn validate_storage(storage: &broker::Storage, problems: &mut Problems) {
     }
 }
 
+fn validate_tls(tls: &broker::Tls, problems: &mut Problems) {
+    let broker::Tls { mode, secret_ref, additional_names } = tls;
+    if (*mode == TlsMode::Secret) != secret_ref.is_some() {
+        problems.add("tls: mode Secret needs secretRef, and the other modes take none");
+    }
+    if *mode != TlsMode::SelfIssued && !additional_names.is_empty() {
+        problems.add("tls.additionalNames is for mode SelfIssued: put the names into your own certificate");
+    }
+    for name in additional_names.iter().filter(|name| normalize(name).is_none()) {
+        problems.add(format!(
+            "tls.additionalNames: {name:?} is neither a DNS name nor an IP address; write it without scheme and port"
+        ));
+    }
+}
+
+fn validate_metadata(spec: &BrokerSpec, problems: &mut Problems) {
+    let declared = [
+        spec.pods.as_ref().map(|pods| ("pods", &pods.labels, &pods.annotations)),
+        spec.service.as_ref().map(|service| ("service", &service.labels, &service.annotations)),
+        spec.external_access.as_ref().map(|access| ("externalAccess", &access.metadata.labels, &access.metadata.annotations)),
+    ];
+    for (field, labels, annotations) in declared.into_iter().flatten() {
+        for key in labels.keys().chain(annotations.keys()).filter(|key| metadata::is_reserved(key)) {
+            problems.add(format!("{field}: {key:?} is set by Entente; choose another key"));
+        }
+    }
+}
+
+fn validate_external_access(access: &broker::ExternalAccess, tls: &broker::Tls, problems: &mut Problems) {
+    if tls.mode == TlsMode::Disabled {
+        problems.add("externalAccess needs TLS, or passwords would leave the cluster in the clear: choose another tls.mode");
+    }
+    if access.type_ == ServiceType::NodePort
+        && (access.load_balancer_class.is_some() || !access.load_balancer_source_ranges.is_empty())
+    {
+        problems.add("externalAccess: loadBalancerClass and loadBalancerSourceRanges need the type LoadBalancer");
+    }
+}
+
 fn validate_limits(limits: &broker::Limits, problems: &mut Problems) {
     let broker::Limits { queues, connections, bytes } = limits;
     for (name, value) in [("queues", queues), ("connections", connections)] {
@@ -156,11 +202,6 @@ impl Problems {
         }
         Err(NotReady { reason: reasons::INVALID, message: self.0.join("; ") })
     }
-}
-
-fn is_dns_label(name: &str) -> bool {
-    let is_valid = |c: char| c.is_ascii_lowercase() || c.is_ascii_digit() || c == '-';
-    !name.is_empty() && name.chars().all(is_valid) && !name.starts_with('-') && !name.ends_with('-')
 }
 
 fn is_version(version: &str) -> bool {
@@ -266,5 +307,20 @@ mod tests {
         assert_eq!(change(|spec| spec.replicas = 3), Ok(()), "planned work removes the nodes");
         assert!(change(|spec| spec.storage.size = "5Gi".into()).unwrap_err().contains("storage.size"));
         assert!(change(|spec| spec.storage.storage_class_name = Some("slow".into())).unwrap_err().contains("fast"));
+    }
+
+    #[test]
+    fn additions_that_would_do_harm_or_nothing_are_refused() {
+        for (part, declared) in [
+            ("pods: \"entente.dev/broker\"", r#"{"pods": {"labels": {"entente.dev/broker": "x"}}}"#),
+            ("service: \"app.kubernetes.io/name\"", r#"{"service": {"labels": {"app.kubernetes.io/name": "x"}}}"#),
+            ("externalAccess: \"entente.dev/applied\"", r#"{"externalAccess": {"annotations": {"entente.dev/applied": "x"}}}"#),
+            ("needs TLS", r#"{"externalAccess": {}, "tls": {"mode": "Disabled"}}"#),
+            ("type LoadBalancer", r#"{"externalAccess": {"type": "NodePort", "loadBalancerSourceRanges": ["192.0.2.0/24"]}}"#),
+            ("without scheme and port", r#"{"tls": {"additionalNames": ["mq:5671"]}}"#),
+            ("your own certificate", r#"{"tls": {"mode": "Secret", "secretRef": {"name": "a"}, "additionalNames": ["mq"]}}"#),
+        ] {
+            refused(part, |spec| *spec = serde_json::from_str(declared).unwrap());
+        }
     }
 }

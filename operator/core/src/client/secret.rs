@@ -140,10 +140,20 @@ pub fn foreign_secret(secret: &str) -> Outcome {
     ))
 }
 
+/// What a team binds in its namespace so that Clients get their Secrets there.
+#[derive(Clone, Debug)]
+pub struct OptIn {
+    pub cluster_role: String,
+    /// The operator's ServiceAccount, as `namespace:name`.
+    pub service_account: String,
+}
+
 /// Returns the outcome if the operator may not read or write Secrets in the Client's namespace.
-pub fn forbidden_secret(namespace: &str) -> Outcome {
+pub fn forbidden_secret(namespace: &str, opt_in: &OptIn) -> Outcome {
+    let OptIn { cluster_role, service_account } = opt_in;
     let message = format!(
-        "the operator may not read or write Secrets in {namespace}; add the namespace to the chart's value clients.namespaces"
+        "the operator may not read or write Secrets in {namespace}; an admin of the namespace allows it with: \
+         kubectl -n {namespace} create rolebinding entente-clients --clusterrole={cluster_role} --serviceaccount={service_account}"
     );
     Outcome::NotReady { reason: reasons::FORBIDDEN, message }
 }

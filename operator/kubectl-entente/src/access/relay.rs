@@ -83,7 +83,7 @@ fn job(image: &str, credentials: &Credentials) -> Result<Job> {
         "automountServiceAccountToken": false,
         "enableServiceLinks": false,
         "terminationGracePeriodSeconds": 0,
-        "securityContext": {"runAsNonRoot": true, "runAsUser": 65532, "runAsGroup": 65532, "seccompProfile": {"type": "RuntimeDefault"}},
+        "securityContext": {"runAsNonRoot": true, "seccompProfile": {"type": "RuntimeDefault"}},
         "containers": [container],
     });
     let labels = json!({"app.kubernetes.io/name": "entente-relay", "app.kubernetes.io/managed-by": "kubectl-entente"});

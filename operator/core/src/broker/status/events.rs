@@ -8,6 +8,7 @@ use k8s_openapi::apimachinery::pkg::apis::meta::v1::Condition;
 use super::node_conditions::has_formed;
 use super::{CERTIFICATE_EXPIRING, OVERLOADED, VOLUMES_GROWN};
 use crate::broker::events::Transition;
+use crate::broker::feature_flags::FEATURE_FLAGS_ENABLED;
 use crate::broker::maintenance::planned_work;
 use crate::conditions::{self, Status};
 
@@ -39,7 +40,7 @@ pub fn transitions(before: &BrokerStatus, after: &BrokerStatus) -> Vec<Transitio
         }
     }
     transitions.extend(planned_work::transitions(before, after));
-    for type_ in [OVERLOADED, CERTIFICATE_EXPIRING] {
+    for type_ in [OVERLOADED, CERTIFICATE_EXPIRING, FEATURE_FLAGS_ENABLED] {
         let reason_of =
             |status: &BrokerStatus| conditions::get(&status.conditions, type_).map(|condition| condition.reason.clone());
         if let Some(now) = conditions::get(&after.conditions, type_)

@@ -15,9 +15,9 @@ use jiff::Timestamp;
 use k8s_openapi::apimachinery::pkg::apis::meta::v1::Time;
 
 use super::maintenance::{Decision, planned_work};
-use super::names;
 use super::observed::{ObservedCluster, ObservedPod};
 use super::volumes::NotGrown;
+use super::{feature_flags, names};
 use crate::conditions::{self, Status};
 use crate::resource::NotReady;
 use crate::topology::names::pod_of_node;
@@ -72,6 +72,7 @@ pub struct Observations<'a> {
     pub why_not_ready: Option<&'a NotReady>,
     /// The decision about planned work.
     pub work: &'a Decision,
+    pub feature_flags: &'a feature_flags::State,
     /// What Kubernetes does not provide for the Broker.
     pub missing: &'a Missing,
     /// Expiry of the user's own server certificate, if the Broker has one.
@@ -156,6 +157,7 @@ pub fn next(before: &BrokerStatus, broker: &Broker, view: &Observations<'_>, now
             conditions::remove(&mut after.conditions, OVERLOADED);
         }
     }
+    feature_flags::write(&mut after.conditions, view.feature_flags, broker.metadata.generation, now);
     certificate::write(&mut after.conditions, broker, view.certificate_expiry, now);
     conditions::set_paused(&mut after.conditions, false, broker.metadata.generation, now);
     for condition in &mut after.conditions {

@@ -49,6 +49,7 @@ fn view<'a>(pods: &'a [ObservedPod], answer: Answer<'a>) -> Observations<'a> {
         answer,
         why_not_ready: None,
         work: IDLE,
+        feature_flags: &crate::broker::feature_flags::State::NothingPending,
         missing: NOTHING,
         certificate_expiry: None,
         cluster_domain: "cluster.local",
@@ -398,7 +399,9 @@ fn slow_answers_set_a_condition_until_they_are_quick_again() {
 #[test]
 fn a_users_certificate_that_expires_soon_sets_a_condition() {
     const DAY: i64 = 86_400;
-    let own = spec(|spec| spec.tls = Tls { mode: TlsMode::Secret, secret_ref: Some(LocalRef { name: "mine".into() }) });
+    let own = spec(|spec| {
+        spec.tls = Tls { mode: TlsMode::Secret, secret_ref: Some(LocalRef { name: "mine".into() }), ..Tls::default() }
+    });
     let (pods, observed) = (pods(&[true; 3]), observed(&[true; 3]));
     let after = |before: &BrokerStatus, expiry| {
         let view = Observations { certificate_expiry: Some(at(expiry)), ..view(&pods, Answer::Answered(&observed)) };

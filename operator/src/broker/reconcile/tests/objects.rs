@@ -153,3 +153,24 @@ async fn the_loss_of_a_node_is_published_once() {
     world.reconcile().await;
     assert_eq!(events(world.api.take_writes()), 0);
 }
+
+#[tokio::test]
+async fn i6_clients_from_outside_get_a_service_without_the_http_api() {
+    let spec = json!({"externalAccess": {"annotations": {"a": "b"}}, "tls": {"additionalNames": ["MQ.example", "192.0.2.7"]}});
+    let world = World::formed(&spec).await;
+    let service = world.api.get(&format!("{CORE}/services/main-external")).unwrap();
+    assert_eq!((&service["spec"]["type"], &service["metadata"]["annotations"]["a"]), (&json!("LoadBalancer"), &json!("b")));
+    assert_eq!(service["spec"]["ports"], json!([{"name": "amqps", "port": 5671, "protocol": "TCP", "targetPort": 5671}]));
+    world.reconcile().await;
+    assert_eq!(world.api.take_writes(), Vec::<String>::new());
+}
+
+#[tokio::test]
+async fn i2_a_service_that_the_user_made_for_clients_from_outside_stays() {
+    let world = World::formed(&json!({})).await;
+    world
+        .api
+        .put(&format!("{CORE}/services/main-external"), json!({"metadata": {"name": "main-external", "namespace": "messaging"}}));
+    world.reconcile().await;
+    assert_eq!((world.ready().0.as_str(), world.api.take_writes()), ("True", Vec::new()));
+}

@@ -91,6 +91,14 @@ impl BrokerProbe for FakeProbe {
         Ok(())
     }
 
+    async fn disabled_feature_flags(&self, _: &Broker) -> Result<Vec<String>, String> {
+        Ok(Vec::new())
+    }
+
+    async fn enable_feature_flags(&self, _: &Broker) -> Result<(), String> {
+        Err("no flag is off".into())
+    }
+
     async fn probe_external(&self, _: &Broker) -> Result<ObservedRabbitMq, ProbeError> {
         let tags = vec!["administrator".to_owned()];
         match self.answer.lock().unwrap().clone() {
@@ -122,6 +130,8 @@ impl World {
         let client = api.client();
         let settings = BrokerSettings {
             image: "broker:dev".into(),
+            image_pull_secrets: Vec::new(),
+            assigned_user_ids: false,
             cluster_domain: "cluster.local".into(),
             operator_namespace: "entente-system".into(),
             namespaces: ServedNamespaces::parse(["messaging"], "entente-system"),
