@@ -1,4 +1,4 @@
-//! The chart's dashboard asks for figures that there are.
+//! The chart's dashboard asks for metrics that exist.
 
 // Helpers of tests are tests, too.
 #![allow(clippy::unwrap_used, clippy::panic)]
@@ -13,7 +13,7 @@ fn read(path: &str) -> String {
     std::fs::read_to_string(Path::new(env!("CARGO_MANIFEST_DIR")).join(path)).unwrap()
 }
 
-/// The names that are exposed: a counter ends with `_total`, a histogram is told in three parts.
+/// The names that are exposed: a counter ends with `_total`, a histogram is exposed in three parts.
 fn exposed(source: &str) -> BTreeSet<String> {
     let registered = Regex::new(r#"registry\.register\(\s*"([a-z_]+)",\s*"[^"]*",\s*([a-z_]+)\.clone\(\)"#).unwrap();
     let declared = |field: &str| {
@@ -54,7 +54,7 @@ fn asked(value: &Value, found: &mut Vec<String>) {
 }
 
 #[test]
-fn every_figure_of_the_dashboard_is_one_of_the_operators() {
+fn every_metric_of_the_dashboard_is_one_of_the_operators() {
     let source = read("src/metrics.rs");
     let mut exposed = exposed(&source);
     assert_eq!(exposed.len(), source.matches("registry.register(").count() + 2 * source.matches("Histogram::new(").count());

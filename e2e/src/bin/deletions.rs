@@ -38,9 +38,9 @@ async fn main() -> Result<()> {
     let directory = directory.join(format!("{}-{seed}", now.as_secs()));
     let campaign = Campaign { deletions, queues, kill_within: 60, seed, directory };
     with_test_context("deletions", async |context| {
-        let figures = run(context, &campaign).await?;
-        println!("{}", figures.summary());
-        figures.ensure_no_loss()
+        let totals = run(context, &campaign).await?;
+        println!("{}", totals.summary());
+        totals.ensure_no_loss()
     })
     .await
 }

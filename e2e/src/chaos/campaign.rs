@@ -105,9 +105,9 @@ pub async fn run(context: &TestContext, campaign: &Campaign, interrupted: impl F
     }
     let reconnections = clients.finish(context).await?;
     fs::write(campaign.directory.join("rounds.json"), serde_json::to_string_pretty(&rounds)? + "\n")?;
-    let figures = evaluate(campaign, &plans, &rounds, reconnections)?;
-    fs::write(campaign.directory.join("figures.json"), serde_json::to_string_pretty(&figures)? + "\n")?;
-    Ok(Outcome { measurements: figures, ended })
+    let measurements = evaluate(campaign, &plans, &rounds, reconnections)?;
+    fs::write(campaign.directory.join("figures.json"), serde_json::to_string_pretty(&measurements)? + "\n")?;
+    Ok(Outcome { measurements, ended })
 }
 
 async fn run_rounds(

@@ -12,8 +12,8 @@ use super::plan::Plan;
 
 /// Evaluates every workload.
 pub fn evaluate(campaign: &Campaign, plans: &[Plan], rounds: &[Round], reconnections: u64) -> Result<Measurements> {
-    let mut figures = Measurements::default();
-    figures.runs.push(Run {
+    let mut measurements = Measurements::default();
+    measurements.runs.push(Run {
         nemesis: campaign.nemesis.to_string(),
         seed: campaign.seed,
         rounds: rounds.len() as u64,
@@ -21,9 +21,9 @@ pub fn evaluate(campaign: &Campaign, plans: &[Plan], rounds: &[Round], reconnect
     });
     for plan in plans {
         let name = format!("{} {}", campaign.nemesis, plan.workload);
-        figures.cases.insert(name, evaluate_workload(campaign, plan, rounds)?);
+        measurements.cases.insert(name, evaluate_workload(campaign, plan, rounds)?);
     }
-    Ok(figures)
+    Ok(measurements)
 }
 
 fn evaluate_workload(campaign: &Campaign, plan: &Plan, rounds: &[Round]) -> Result<Case> {

@@ -210,7 +210,7 @@ fn format_quantiles(times: &[u64], unit: u64) -> String {
 mod tests {
     use super::*;
 
-    fn figures(safe: bool, lost: u64) -> Measurements {
+    fn measurements(safe: bool, lost: u64) -> Measurements {
         let counts = Counts { acked: 100, received: 50, duplicated: 1, lost, ..Counts::default() };
         let case = Case {
             safe,
@@ -224,14 +224,14 @@ mod tests {
     }
 
     fn value(json: &Value, metric: &str) -> Option<(f64, String)> {
-        let found = json.as_array()?.iter().find(|figure| figure["metric"] == metric)?;
+        let found = json.as_array()?.iter().find(|entry| entry["metric"] == metric)?;
         Some((found["value"].as_f64()?, found["bar"].as_str()?.to_owned()))
     }
 
     #[test]
     fn runs_add_up() {
-        let mut both = figures(true, 0);
-        both.add(figures(true, 1));
+        let mut both = measurements(true, 0);
+        both.add(measurements(true, 1));
         let json = both.json();
         assert_eq!(value(&json, "rounds"), Some((4.0, String::new())));
         assert_eq!(value(&json, "acked_lost"), Some((1.0, "0".to_owned())));
@@ -245,11 +245,11 @@ mod tests {
 
     #[test]
     fn loss_is_reported_and_so_is_a_checker_that_finds_none() {
-        assert!(figures(true, 0).violations().is_empty());
-        assert_eq!(figures(true, 3).violations(), ["kill quorum: 3 acknowledged messages are lost"]);
-        assert!(figures(false, 3).violations().is_empty());
-        assert_eq!(figures(false, 0).violations().len(), 1);
-        let mut hasty = figures(true, 0);
+        assert!(measurements(true, 0).violations().is_empty());
+        assert_eq!(measurements(true, 3).violations(), ["kill quorum: 3 acknowledged messages are lost"]);
+        assert!(measurements(false, 3).violations().is_empty());
+        assert_eq!(measurements(false, 0).violations().len(), 1);
+        let mut hasty = measurements(true, 0);
         for case in hasty.cases.values_mut() {
             case.counts.early = 2;
         }

@@ -8,9 +8,9 @@ use crate::quantiles::quantiles;
 
 /// Returns a table with one line for each nemesis. Times are p50 / p99 / max in seconds. Leaves out workloads that must lose
 /// messages.
-pub fn by_nemesis(figures: &Measurements) -> String {
+pub fn by_nemesis(measurements: &Measurements) -> String {
     let mut rounds: BTreeMap<&str, u64> = BTreeMap::new();
-    for run in &figures.runs {
+    for run in &measurements.runs {
         *rounds.entry(&run.nemesis).or_default() += run.rounds;
     }
     let mut text =
@@ -20,7 +20,7 @@ pub fn by_nemesis(figures: &Measurements) -> String {
     for (nemesis, rounds) in rounds {
         let mut all = Case::default();
         let own = |name: &str| name.split_once(' ').is_some_and(|(own, _)| own == nemesis);
-        for (_, case) in figures.cases.iter().filter(|(name, case)| own(name) && case.safe) {
+        for (_, case) in measurements.cases.iter().filter(|(name, case)| own(name) && case.safe) {
             all.add(case.clone());
         }
         let counts = all.counts;
@@ -74,8 +74,8 @@ mod tests {
             ("kill-two quorum", case(true, 20, 8_000_000)),
         ];
         let cases = cases.into_iter().map(|(name, case)| (name.to_owned(), case)).collect();
-        let figures = Measurements { runs: vec![run("kill"), run("kill"), run("kill-two")], cases };
-        let table = by_nemesis(&figures);
+        let measurements = Measurements { runs: vec![run("kill"), run("kill"), run("kill-two")], cases };
+        let table = by_nemesis(&measurements);
         assert!(table.contains("| kill | 4 | 1,234,567 | 0 | 2 | 0.30 / 1.50 / 1.50 | – | 9.9 / 9.9 / 9.9 |\n"), "{table}");
         assert!(table.contains("| kill-two | 2 | 20 | 0 | 1 | 8.00 / 8.00 / 8.00 | – |"), "{table}");
     }

@@ -92,16 +92,16 @@ pub async fn run(context: &TestContext, campaign: &Campaign) -> Result<Results> 
     let (clock, remaining) = (Clock::start(), RemainingDeletions::of(campaign.deletions));
     let results =
         (0..campaign.queues).map(|number| run_cycles(context, number, campaign.seed, &campaign.directory, clock, &remaining));
-    let mut figures = Results::default();
+    let mut totals = Results::default();
     let results = tokio::select! {
         results = try_join_all(results) => results?,
-        failed = kill(context, campaign, &mut figures.kills) => return failed.map(|()| Results::default()),
+        failed = kill(context, campaign, &mut totals.kills) => return failed.map(|()| Results::default()),
         () = print_progress(campaign.deletions, &remaining) => Vec::new(),
     };
     for result in results {
-        figures.add(result);
+        totals.add(result);
     }
-    Ok(figures)
+    Ok(totals)
 }
 
 async fn print_progress(all: u64, remaining: &RemainingDeletions) {

@@ -45,7 +45,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn an_authority_without_a_certificate_is_refused() {
+    fn a_ca_without_a_certificate_is_refused() {
         assert!(client_config(None).is_ok());
         assert!(matches!(client_config(Some(b"")), Err(TlsError::Empty)));
         let broken = b"-----BEGIN CERTIFICATE-----\n!\n-----END CERTIFICATE-----\n";

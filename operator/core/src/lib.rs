@@ -5,6 +5,7 @@
 //! every decision as a value.
 
 pub mod admission;
+pub mod admission_result;
 pub mod adoption;
 pub mod autoscaler;
 pub mod binding_filter;
@@ -15,7 +16,6 @@ pub mod client;
 pub mod conditions;
 pub mod contract;
 pub mod grants;
-pub mod judgement;
 pub mod k8s_quantity;
 pub mod leader_election;
 pub mod orphans;

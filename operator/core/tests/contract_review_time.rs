@@ -74,9 +74,9 @@ fn measured(what: &str, runs: usize, old: Option<&ServiceContract>, new: &Servic
     let mut times: Vec<Duration> = (0..runs)
         .map(|_| {
             let begin = Instant::now();
-            let judgement = review(old, new, kept, Timestamp::UNIX_EPOCH, &|| true);
+            let result = review(old, new, kept, Timestamp::UNIX_EPOCH, &|| true);
             let time = begin.elapsed();
-            assert!(judgement.is_admitted() && judgement.warnings().is_empty(), "{judgement:?}");
+            assert!(result.is_admitted() && result.warnings().is_empty(), "{result:?}");
             time
         })
         .collect();
@@ -87,7 +87,7 @@ fn measured(what: &str, runs: usize, old: Option<&ServiceContract>, new: &Servic
 }
 
 #[test]
-fn a_large_contract_is_judged_in_time() {
+fn a_large_contract_is_checked_in_time() {
     println!("{} bytes a schema", schema(0, 8).len());
     let runs = std::env::var("RUNS").ok().and_then(|runs| runs.parse().ok()).unwrap_or(4);
     for action in ["Send", "Receive"] {

@@ -71,7 +71,11 @@ fn grows(grown: &impl TopologyResource, observed: &ObservedVirtualHost) -> bool 
     let new =
         |name: &String| usable.queues.iter().any(|queue| queue.name == *name) && name.as_str() > partition_queue("q", 1).as_str();
     observed.queues.iter_mut().filter(|(name, _)| new(name)).for_each(|(_, queue)| queue.counts = Some(Counts::default()));
-    usable.rings.iter().filter_map(|ring| ring.joining(&observed)).all(|joining| joining.remaining_messages == Some(0))
+    usable
+        .hash_exchanges
+        .iter()
+        .filter_map(|hash_exchange| hash_exchange.joining(&observed))
+        .all(|joining| joining.remaining_messages == Some(0))
 }
 
 fn check<O: TopologyResource>(row: &Row<O>) {

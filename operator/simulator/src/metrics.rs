@@ -1,4 +1,4 @@
-//! The results by which a run is judged.
+//! The results by which a run is evaluated.
 
 use crate::setting::OBJECTIVE_SECONDS;
 

@@ -45,7 +45,7 @@ async fn ensure_ca(client: &Client, identity: Identity<'_>, now: Timestamp) -> R
     let title = format!("Entente Broker {}/{}", identity.namespace, identity.name);
     let Some(stored) = read(client, identity, &names::ca_secret(identity.name)).await? else {
         let ca = certificates::new_ca(&title, now)?;
-        apply::create(client, identity, &secrets::certificate_authority(identity, &ca)).await?;
+        apply::create(client, identity, &secrets::ca_secret(identity, &ca)).await?;
         return Ok(ca);
     };
     let current = key_pair(&stored, names::CA_CERTIFICATE_KEY, names::CA_PRIVATE_KEY_KEY);
@@ -63,7 +63,7 @@ async fn ensure_ca(client: &Client, identity: Identity<'_>, now: Timestamp) -> R
         }
         None => certificates::new_ca(&title, now)?,
     };
-    overwrite(client, identity, &secrets::certificate_authority(identity, &ca), &stored).await?;
+    overwrite(client, identity, &secrets::ca_secret(identity, &ca), &stored).await?;
     Ok(ca)
 }
 

@@ -99,7 +99,7 @@ where
         receiver.filter_map(move |event| ready(select(event)))
     }
 
-    /// Stores the objects and tells the subscribers, in this order.
+    /// Stores the objects and notifies the subscribers, in this order.
     async fn follow(self, events: impl Stream<Item = Result<Event<K>, watcher::Error>>, mut writer: Writer<K>) {
         let mut events = pin!(events);
         while let Some(event) = events.next().await {

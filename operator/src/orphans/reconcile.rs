@@ -21,7 +21,7 @@ use crate::topology::fresh_counts;
 
 /// Delay until the next reconcile while a large orphan is being deleted.
 const DURING_DELETION: Duration = Duration::from_secs(1);
-/// Maximum age of the users by which an orphan is judged vacant. There are as many users as Clients, and they are not read again for each
+/// Maximum age of the users by which an orphan is considered vacant. There are as many users as Clients, and they are not read again for each
 /// orphan.
 const USERS_AGE: Duration = Duration::from_secs(10);
 

@@ -59,7 +59,8 @@ async fn add_partitions_after(
     if !virtual_host.inspect(|observed| matches!(state(observed, desired), State::Empty(_))) {
         return Ok(Added::Waiting);
     }
-    let is_partition = |queue: &str| desired.rings.iter().any(|ring| ring.queues.iter().any(|name| name == queue));
+    let is_partition =
+        |queue: &str| desired.hash_exchanges.iter().any(|hash_exchange| hash_exchange.queues.iter().any(|name| name == queue));
     let observed = fresh_counts::read(connection, virtual_host, None, is_partition, Some(delay)).await?;
     let State::Empty(plan) = state(observed.as_ref(), desired) else { return Ok(Added::Waiting) };
     connection.execute(virtual_host, &plan).await?;
@@ -77,7 +78,7 @@ enum State {
 
 fn state(observed: Option<&ObservedVirtualHost>, desired: &Desired) -> State {
     let joining: Vec<Joining> = match observed {
-        Some(observed) => desired.rings.iter().filter_map(|ring| ring.joining(observed)).collect(),
+        Some(observed) => desired.hash_exchanges.iter().filter_map(|hash_exchange| hash_exchange.joining(observed)).collect(),
         None => Vec::new(),
     };
     match &joining[..] {

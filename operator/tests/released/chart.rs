@@ -22,6 +22,6 @@ fn every_value_is_accepted_and_has_its_default() {
         let today = |file: &str| read(&repository("charts/entente").join(file));
         kept("values.yaml:", &defaults(&release.read("chart/values.yaml")), &defaults(&today("values.yaml")), &mut breaks);
         narrower("values.schema.json:", &release.read("chart/values.schema.json"), &today("values.schema.json"), &mut breaks);
-        release.judge(&breaks);
+        release.check_breaks(&breaks);
     }
 }

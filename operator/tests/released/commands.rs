@@ -40,17 +40,17 @@ fn name(argument: &Arg) -> String {
 }
 
 fn argument(argument: &Arg) -> Value {
-    let mut told = Map::new();
-    let mut tell = |what: &str, value: Option<Value>| told.extend(value.map(|value| (what.to_owned(), value)));
-    tell("short", argument.get_short().map(|short| json!(short)));
-    tell("variable", argument.get_env().map(|name| json!(name.to_string_lossy())));
+    let mut properties = Map::new();
+    let mut record = |what: &str, value: Option<Value>| properties.extend(value.map(|value| (what.to_owned(), value)));
+    record("short", argument.get_short().map(|short| json!(short)));
+    record("variable", argument.get_env().map(|name| json!(name.to_string_lossy())));
     let defaults: Vec<_> = argument.get_default_values().iter().map(|value| value.to_string_lossy()).collect();
-    tell("default", (!defaults.is_empty()).then(|| json!(defaults.join(","))));
+    record("default", (!defaults.is_empty()).then(|| json!(defaults.join(","))));
     // A required one may become optional, and not the other way round.
-    tell("optional", (!argument.is_required_set()).then_some(json!(true)));
+    record("optional", (!argument.is_required_set()).then_some(json!(true)));
     let values: Vec<String> = argument.get_possible_values().iter().map(|value| value.get_name().to_owned()).collect();
-    tell("values", (!values.is_empty()).then(|| json!(values)));
-    told.into()
+    record("values", (!values.is_empty()).then(|| json!(values)));
+    properties.into()
 }
 
 #[test]
@@ -66,6 +66,6 @@ fn every_command_line_is_understood() {
                 breaks.push(format!("command: {line} is new, and has to be given"));
             }
         }
-        release.judge(&breaks);
+        release.check_breaks(&breaks);
     }
 }

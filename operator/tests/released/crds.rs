@@ -57,6 +57,6 @@ fn every_kind_accepts_what_it_accepted() {
                 narrower(&path, &schema(old), &schema(new), &mut breaks);
             }
         }
-        release.judge(&breaks);
+        release.check_breaks(&breaks);
     }
 }

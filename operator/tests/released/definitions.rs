@@ -51,8 +51,8 @@ pub fn frozen(broker: &Value, host: &str) -> Value {
         (format!("exchange {}", text(&exchange["name"])), json!({"type": exchange["type"], "arguments": exchange["arguments"]}))
     });
     let policies = all("policies").into_iter().map(|policy| {
-        let told = ["pattern", "apply-to", "priority", "definition"].map(|field| (field.to_owned(), policy[field].clone()));
-        (format!("policy {}", text(&policy["name"])), told.into_iter().collect::<Map<_, _>>().into())
+        let fields = ["pattern", "apply-to", "priority", "definition"].map(|field| (field.to_owned(), policy[field].clone()));
+        (format!("policy {}", text(&policy["name"])), fields.into_iter().collect::<Map<_, _>>().into())
     });
     let bindings = all("bindings").into_iter().map(|bound| {
         let words = ["source", "destination_type", "destination", "routing_key"].map(|field| text(&bound[field]));

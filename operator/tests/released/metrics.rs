@@ -58,8 +58,8 @@ pub fn today() -> Value {
         let entry = found.entry(parts[1].to_owned()).or_insert_with(|| ((*type_).to_owned(), BTreeSet::new()));
         entry.1.extend(label.captures_iter(labels).map(|label| label[1].to_owned()));
     }
-    let told = found.into_iter().map(|(name, (type_, labels))| (name, json!({"type": type_, "labels": labels})));
-    told.collect::<serde_json::Map<_, _>>().into()
+    let entries = found.into_iter().map(|(name, (type_, labels))| (name, json!({"type": type_, "labels": labels})));
+    entries.collect::<serde_json::Map<_, _>>().into()
 }
 
 #[test]
@@ -68,6 +68,6 @@ fn every_metric_is_exposed() {
     for release in all() {
         let mut breaks = Vec::new();
         kept("metric:", &sets(&release.read("metrics.yaml")), &sets(&today), &mut breaks);
-        release.judge(&breaks);
+        release.check_breaks(&breaks);
     }
 }

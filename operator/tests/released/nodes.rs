@@ -39,7 +39,7 @@ fn today(broker: &Broker, identity: Identity<'_>) -> Vec<Value> {
     for secret in [
         secrets::admin(identity, "p"),
         secrets::cookie(identity, "c"),
-        secrets::certificate_authority(identity, &pair),
+        secrets::ca_secret(identity, &pair),
         secrets::server_certificate(identity, &pair, "a"),
     ] {
         let keys: Vec<&String> = secret.data.iter().flatten().map(|(key, _)| key).collect();
@@ -85,6 +85,6 @@ fn a_broker_keeps_its_names_and_volumes() {
                 None => breaks.push(format!("{path} is gone")),
             }
         }
-        release.judge(&breaks);
+        release.check_breaks(&breaks);
     }
 }

@@ -35,7 +35,7 @@ fn hosts_are_the_same(world: &World, broker: &Value, breaks: &mut Vec<String>) {
 }
 
 /// Addresses, as users read them in a status.
-fn told<O: TopologyResource>(object: &O, host: &str, world: &World) -> Value {
+fn computed_status<O: TopologyResource>(object: &O, host: &str, world: &World) -> Value {
     let main = main_broker();
     let settings = object.validate().unwrap();
     let place = BrokerView { broker: &main, virtual_host: host, settings: Some(&settings), observed: world.hosts.get(host) };
@@ -45,7 +45,7 @@ fn told<O: TopologyResource>(object: &O, host: &str, world: &World) -> Value {
 }
 
 fn status_is_the_same(world: &World, status: &Value, breaks: &mut Vec<String>) {
-    let mut judge = |kind: &str, namespace: Option<String>, name: String, new: &Value| {
+    let mut check_object = |kind: &str, namespace: Option<String>, name: String, new: &Value| {
         let is_it = |known: &&Value| {
             known["kind"] == kind && known["namespace"].as_str() == namespace.as_deref() && known["name"] == name.as_str()
         };
@@ -57,18 +57,18 @@ fn status_is_the_same(world: &World, status: &Value, breaks: &mut Vec<String>) {
         }
     };
     for queue in &world.queues {
-        judge("Queue", queue.namespace(), queue.name_any(), &told(queue, &queue.namespace().unwrap(), world));
+        check_object("Queue", queue.namespace(), queue.name_any(), &computed_status(queue, &queue.namespace().unwrap(), world));
     }
     for topic in &world.topics {
-        judge("Topic", topic.namespace(), topic.name_any(), &told(topic, &topic.namespace().unwrap(), world));
+        check_object("Topic", topic.namespace(), topic.name_any(), &computed_status(topic, &topic.namespace().unwrap(), world));
     }
     for subscription in &world.subscriptions {
-        let new = told(subscription, &topic_namespace(subscription), world);
-        judge("Subscription", subscription.namespace(), subscription.name_any(), &new);
+        let new = computed_status(subscription, &topic_namespace(subscription), world);
+        check_object("Subscription", subscription.namespace(), subscription.name_any(), &new);
     }
 }
 
-fn judge(release: &Release, folder: &str) {
+fn check_folder(release: &Release, folder: &str) {
     let file = |name: &str| -> Value { read(&release.path(folder).join(name)) };
     let (broker, status) = (file("broker.json"), file("status.json"));
     let mut world = World::read(&release.path(folder), &status);
@@ -77,20 +77,20 @@ fn judge(release: &Release, folder: &str) {
     hosts_are_the_same(&world, &broker, &mut breaks);
     clients_go_on(&world, &broker, &file("secrets.json"), &mut breaks);
     status_is_the_same(&world, &status, &mut breaks);
-    release.judge(&breaks);
+    release.check_breaks(&breaks);
 }
 
 #[test]
 fn objects_of_every_kind_are_the_same_at_the_broker() {
     for release in all() {
-        judge(&release, "objects");
+        check_folder(&release, "objects");
     }
 }
 
 #[test]
 fn the_examples_of_that_day_are_the_same_at_the_broker() {
     for release in all() {
-        judge(&release, "examples");
+        check_folder(&release, "examples");
     }
 }
 
@@ -115,6 +115,6 @@ fn every_example_of_that_day_is_valid() {
                 .iter()
                 .filter_map(|client| Some(format!("Client {} is refused: {}", client.name_any(), validate(client).err()?))),
         );
-        release.judge(&breaks);
+        release.check_breaks(&breaks);
     }
 }

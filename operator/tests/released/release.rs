@@ -46,7 +46,7 @@ impl Release {
     }
 
     /// Fails if something breaks that `breaks.yaml` does not announce.
-    pub fn judge(&self, breaks: &[String]) {
+    pub fn check_breaks(&self, breaks: &[String]) {
         let announced = self.read("breaks.yaml");
         let announced: Vec<&str> = announced.as_array().unwrap().iter().map(announcement).collect();
         let left: Vec<&str> =

@@ -43,6 +43,6 @@ fn every_word_is_known() {
                 breaks.extend(words.filter(|word| !known.contains(*word)).map(|word| format!("{group}: {word} is gone")));
             }
         }
-        release.judge(&breaks);
+        release.check_breaks(&breaks);
     }
 }

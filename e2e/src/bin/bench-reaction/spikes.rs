@@ -33,7 +33,7 @@ struct Times {
 
 /// Sends spikes to the queue of each autoscaler while it has `from` replicas.
 pub async fn measure(case: &str, from: i32, spikes: usize, report: &mut Report) -> Result<()> {
-    // The HPA asks KEDA every 15 s, whoever tells KEDA.
+    // The HPA asks KEDA every 15 s, whoever answers KEDA.
     let scalers = [Scaler::Entente, Scaler::KedaPolling, Scaler::KedaPushed].into_iter().take(if from == 0 { 3 } else { 2 });
     let mut lanes = Vec::new();
     for (number, scaler) in scalers.enumerate() {

@@ -115,12 +115,12 @@ async fn main() -> Result<()> {
     let Cli { options, command } = Cli::parse();
     tracing_subscriber::fmt().with_env_filter(EnvFilter::from_default_env()).with_writer(std::io::stderr).init();
     if let Some(Command::Report { files }) = command {
-        let mut figures = Measurements::default();
+        let mut measurements = Measurements::default();
         for file in files {
-            figures.add(Measurements::read(&file)?);
+            measurements.add(Measurements::read(&file)?);
         }
-        println!("\n{}", summary::by_nemesis(&figures));
-        return print_and_write(&figures);
+        println!("\n{}", summary::by_nemesis(&measurements));
+        return print_and_write(&measurements);
     }
     let nemeses = if options.nemesis == "all" { Nemesis::ALL.map(Nemeses::from).to_vec() } else { parsed(&options.nemesis)? };
     let workloads = parsed(&options.workload)?;
@@ -128,12 +128,12 @@ async fn main() -> Result<()> {
     let cluster = Cluster::connect().await?;
     // Repairs what a killed run left behind.
     heal(&cluster).await.context("the cluster cannot be repaired before the start")?;
-    let mut figures = Measurements::default();
+    let mut measurements = Measurements::default();
     let mut outcome = Ok(());
     for nemesis in nemeses {
         match run(&cluster, &options, &nemesis, &workloads).await {
             Ok(Outcome { measurements: found, ended }) => {
-                figures.add(found);
+                measurements.add(found);
                 outcome = ended;
             }
             Err(error) => outcome = Err(error),
@@ -144,7 +144,7 @@ async fn main() -> Result<()> {
         }
     }
     // The results before an error are reported too.
-    let written = print_and_write(&figures);
+    let written = print_and_write(&measurements);
     outcome.and(written)
 }
 
@@ -184,19 +184,19 @@ async fn run(cluster: &Cluster, options: &Options, nemesis: &Nemeses, workloads:
     }
 }
 
-fn print_and_write(figures: &Measurements) -> Result<()> {
-    if figures.cases.is_empty() {
+fn print_and_write(measurements: &Measurements) -> Result<()> {
+    if measurements.cases.is_empty() {
         return Ok(());
     }
-    println!("\n{}", figures.table());
+    println!("\n{}", measurements.table());
     println!("gaps: p50/p95/p99/max");
     if let Some(directory) = Path::new(FILE).parent() {
         fs::create_dir_all(directory)?;
     }
-    fs::write(FILE, serde_json::to_string_pretty(&figures.json())? + "\n")
+    fs::write(FILE, serde_json::to_string_pretty(&measurements.json())? + "\n")
         .with_context(|| format!("{FILE} cannot be written"))?;
     println!("{FILE}");
-    let broken = figures.violations();
+    let broken = measurements.violations();
     ensure!(broken.is_empty(), "{}", broken.join("; "));
     Ok(())
 }

@@ -14,7 +14,7 @@ use entente_e2e::test_context::with_test_context;
 
 async fn strike(nemesis: Nemesis, workloads: &[Workload], rounds: u32) -> Result<Measurements> {
     let seed = seed()?;
-    let mut figures = Measurements::default();
+    let mut measurements = Measurements::default();
     with_test_context("chaos", async |context| {
         context.wait_earlier_deleted().await?;
         let campaign = Campaign {
@@ -28,21 +28,21 @@ async fn strike(nemesis: Nemesis, workloads: &[Workload], rounds: u32) -> Result
         let outcome = campaign::run(context, &campaign, pending()).await;
         let healed = heal(&context.cluster).await;
         let Outcome { measurements: found, ended } = outcome?;
-        figures = found;
+        measurements = found;
         ended?;
         std::fs::remove_dir_all(&campaign.directory)?;
         healed
     })
     .await?;
-    println!("{}", figures.table());
-    Ok(figures)
+    println!("{}", measurements.table());
+    Ok(measurements)
 }
 
 #[tokio::test]
 async fn i1_nothing_acknowledged_is_lost_when_the_leader_is_killed() -> Result<()> {
-    let figures = strike(Nemesis::Kill, &[Workload::Quorum, Workload::Topic], 4).await?;
-    ensure!(figures.violations().is_empty(), "{:?}", figures.violations());
-    for (name, case) in &figures.cases {
+    let measurements = strike(Nemesis::Kill, &[Workload::Quorum, Workload::Topic], 4).await?;
+    ensure!(measurements.violations().is_empty(), "{:?}", measurements.violations());
+    for (name, case) in &measurements.cases {
         ensure!(
             case.rounds > 0 && case.counts.acked > 100,
             "{name}: only {} acknowledged in {} rounds",
@@ -57,9 +57,9 @@ async fn i1_nothing_acknowledged_is_lost_when_the_leader_is_killed() -> Result<(
 /// Planned work is no failure: leaders are handed over, and clients stay where they are.
 #[tokio::test]
 async fn i1_a_switchover_loses_nothing_and_is_hardly_felt() -> Result<()> {
-    let figures = strike(Nemesis::Switchover, &[Workload::Quorum], 3).await?;
-    ensure!(figures.violations().is_empty(), "{:?}", figures.violations());
-    for (name, case) in &figures.cases {
+    let measurements = strike(Nemesis::Switchover, &[Workload::Quorum], 3).await?;
+    ensure!(measurements.violations().is_empty(), "{:?}", measurements.violations());
+    for (name, case) in &measurements.cases {
         ensure!(case.counts.acked > 100 && !case.send_gaps.is_empty(), "{name}: nothing was seen");
         // Half a second by design; this machine's cores are shared with all that the test runs.
         let longest = case.send_gaps.iter().max().copied().unwrap_or_default();
@@ -71,7 +71,7 @@ async fn i1_a_switchover_loses_nothing_and_is_hardly_felt() -> Result<()> {
 /// What proves nothing by itself: that the checker finds no loss. Here it must find some, on the same parts.
 #[tokio::test]
 async fn i1_loss_is_seen_where_messages_are_not_kept() -> Result<()> {
-    let figures = strike(Nemesis::Kill, &[Workload::Classic], 1).await?;
-    ensure!(figures.cases.values().all(|case| case.counts.lost > 0), "no loss is seen");
+    let measurements = strike(Nemesis::Kill, &[Workload::Classic], 1).await?;
+    ensure!(measurements.cases.values().all(|case| case.counts.lost > 0), "no loss is seen");
     Ok(())
 }

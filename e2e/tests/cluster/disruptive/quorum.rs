@@ -16,8 +16,8 @@ use kube::api::DeleteParams;
 use serde_json::json;
 
 const MESSAGES: usize = 5;
-/// The figures are read each 5 s, and each 20 s while others wait.
-const TOLD: Duration = Duration::from_secs(40);
+/// The metrics are read each 5 s, and each 20 s while others wait.
+const REPORTED_WITHIN: Duration = Duration::from_secs(40);
 
 /// Ends a node of the Broker at once. Its pod stays away until the machine is opened again.
 async fn lose(cluster: &Cluster, node: &BrokerNode) -> Result<()> {
@@ -63,7 +63,7 @@ async fn say<K: Kind>(objects: &Objects<K>, name: &str, safe: (&str, &str), surv
         let counted = status(object)["failuresSurvived"].as_u64() == Some(survived);
         counted && says(object, "QuorumSafe", safe) && says(object, "Ready", ready)
     };
-    objects.wait_state(name, &format!("is QuorumSafe {safe:?} and Ready {ready:?}"), TOLD, is).await.map(drop)
+    objects.wait_state(name, &format!("is QuorumSafe {safe:?} and Ready {ready:?}"), REPORTED_WITHIN, is).await.map(drop)
 }
 
 /// Two nodes go one after the other, that which leads as the last.
@@ -81,9 +81,9 @@ async fn lose_the_quorum(context: &TestContext, kinds: &Kinds) -> Result<()> {
     lose(&context.cluster, last).await?;
     kinds.say(("False", "QuorumLost"), 0, ("False", "QuorumLost")).await?;
     let work = kinds.queues.api.get("work").await?;
-    let told = status(&work);
-    ensure!(told["leader"].is_null() && told["members"].as_array().map(Vec::len) == Some(3), "{told}");
-    ensure!(told["backlog"]["ready"].as_u64().is_some_and(|ready| ready > 0), "unknown is not empty: {told}");
+    let reported = status(&work);
+    ensure!(reported["leader"].is_null() && reported["members"].as_array().map(Vec::len) == Some(3), "{reported}");
+    ensure!(reported["backlog"]["ready"].as_u64().is_some_and(|ready| ready > 0), "unknown is not empty: {reported}");
     let message = condition(&work, "Ready").unwrap_or_default()["message"].as_str().unwrap_or_default().to_owned();
     ensure!(message.contains(&first.pod) && message.contains(&last.pod) && message.contains("entente-accept-loss"), "{message}");
 
@@ -164,8 +164,8 @@ async fn a_person_can_have_the_third_node_go_on_where_the_data_of_two_is_gone() 
             disk::lose(&context.cluster, node).await?;
         }
         say(&queues, "work", ("False", "QuorumLost"), 0, ("False", "QuorumLost")).await?;
-        let (told, took) = wait_for("the loss is accepted", seconds(120), async || accept().await.map(Some)).await?;
-        println!("accepted after {took:?}: {told}");
+        let (output, took) = wait_for("the loss is accepted", seconds(120), async || accept().await.map(Some)).await?;
+        println!("accepted after {took:?}: {output}");
         let begun = Instant::now();
         planned_work::wait_resized(&context.cluster, 3).await?;
         println!("three nodes run {:?} later", begun.elapsed());

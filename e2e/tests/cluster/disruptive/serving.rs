@@ -62,13 +62,13 @@ async fn failovers(cluster: &Cluster) -> Result<Vec<Failover>> {
     Ok(planned_work::broker(cluster).await?.status.context("no status")?.failovers)
 }
 
-/// Waits until the status tells of another failover of that node.
+/// Waits until the status reports another failover of that node.
 async fn failed_over(cluster: &Cluster, before: &[Failover]) -> Result<()> {
     let victim = victim(cluster);
-    let told = wait_for("the status tells of the failover", seconds(30), async || {
+    let reported = wait_for("the status tells of the failover", seconds(30), async || {
         Ok(failovers(cluster).await?.into_iter().find(|failover| failover.node == victim && !before.contains(failover)))
     });
-    let (Failover { recovered_millis, .. }, _) = told.await?;
+    let (Failover { recovered_millis, .. }, _) = reported.await?;
     println!("every queue had a leader after {recovered_millis} ms");
     ensure!((1..60_000).contains(&recovered_millis), "{recovered_millis}");
     Ok(())

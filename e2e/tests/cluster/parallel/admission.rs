@@ -38,7 +38,7 @@ async fn try_wrong_filter(context: &TestContext) -> Result<Option<String>> {
     }
 }
 
-/// Right after an installation the API server has yet to hear of the authority.
+/// Right after an installation the API server has yet to hear of the CA.
 pub async fn webhook_answers(context: &TestContext) -> Result<String> {
     Ok(wait_for("the webhook refuses", seconds(60), async || try_wrong_filter(context).await).await?.0)
 }
@@ -76,7 +76,7 @@ fn pem<'a>(secret: &'a Secret, key: &str) -> Option<&'a [u8]> {
     secret.data.as_ref()?.get(key).map(|value| value.0.as_slice()).filter(|value| !value.is_empty())
 }
 
-/// The certificates that the pods show to somebody who trusts the Secret's authority.
+/// The certificates that the pods show to somebody who trusts the Secret's CA.
 async fn shown(cluster: &Cluster, secret: &Secret) -> Result<Vec<CertificateDer<'static>>> {
     let config = client_config(Some(pem(secret, "ca.crt").context("no authority")?))?;
     let connector = TlsConnector::from(Arc::new(config));
@@ -97,7 +97,7 @@ async fn the_certificate_changes_while_the_webhook_serves() -> Result<()> {
         webhook_answers(context).await?;
         let secrets = context.cluster.secrets(SYSTEM);
         let before = secrets.get(NAME).await?;
-        // As if it were due: the leader issues another by the same authority.
+        // As if it were due: the leader issues another by the same CA.
         let patch = Patch::Merge(json!({"data": {"tls.crt": null}}));
         secrets.patch(NAME, &PatchParams::default(), &patch).await?;
         let begin = Instant::now();

@@ -1,4 +1,4 @@
-//! Assurances: measured by messages that no subscriber sees, and told in the status.
+//! Assurances: measured by messages that no subscriber sees, and reported in the status.
 
 use anyhow::{Result, ensure};
 use entente_crds::{ServiceContract, Subscription};
@@ -31,9 +31,10 @@ async fn assurances_are_measured_by_messages_that_nobody_sees() -> Result<()> {
         // Without a filter it gets whatever is sent under the version.
         subscriptions.create_ready("all", json!({"contractRef": reference, "deletionPolicy": "Delete"})).await?;
 
-        let told = |contract: &ServiceContract| status(contract)["assurances"].clone();
-        let contract = contracts.wait_state(NAME, "is measured", seconds(20), |contract| told(contract).is_object()).await?;
-        let seen = told(&contract);
+        let assurances_of = |contract: &ServiceContract| status(contract)["assurances"].clone();
+        let contract =
+            contracts.wait_state(NAME, "is measured", seconds(20), |contract| assurances_of(contract).is_object()).await?;
+        let seen = assurances_of(&contract);
         println!("{seen}");
         ensure!(seen["probes"].as_i64() >= Some(3) && seen["lost"] == 0, "{seen}");
         ensure!(seen["availability"]["target"] == "90" && seen["availability"]["met"] == true, "{seen}");
@@ -48,9 +49,9 @@ async fn assurances_are_measured_by_messages_that_nobody_sees() -> Result<()> {
         let way = format!("exchanges/{}/entente.probe", context.namespace);
         ensure!(context.broker.get(&way).await?.is_some(), "there is no {way}");
 
-        // No longer asked for, it is no longer told, and its way is gone.
+        // No longer asked for, it is no longer reported, and its way is gone.
         contracts.patch(NAME, json!({"spec": {"assurances": null}})).await?;
-        contracts.wait_state(NAME, "is measured no more", seconds(10), |contract| told(contract).is_null()).await?;
+        contracts.wait_state(NAME, "is measured no more", seconds(10), |contract| assurances_of(contract).is_null()).await?;
         wait_until("the way of the probes is gone", seconds(10), async || Ok(context.broker.get(&way).await?.is_none()))
             .await
             .map(drop)

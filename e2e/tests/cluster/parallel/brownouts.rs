@@ -49,8 +49,8 @@ fn to(version: &str) -> String {
 /// The brown-out of v1, once it is in this state.
 async fn brownout(context: &TestContext, state: &str) -> Result<(Timestamp, Timestamp)> {
     let found = |contract: &ServiceContract| {
-        let told = status(contract);
-        let v1 = told["versions"].as_array()?.iter().find(|version| version["name"] == "v1")?.clone();
+        let reported = status(contract);
+        let v1 = reported["versions"].as_array()?.iter().find(|version| version["name"] == "v1")?.clone();
         let known = v1["brownouts"].as_array()?.first()?.clone();
         (known["state"] == state).then_some(known)
     };
@@ -61,11 +61,11 @@ async fn brownout(context: &TestContext, state: &str) -> Result<(Timestamp, Time
     Ok((date("startsAt")?, date("endsAt")?))
 }
 
-/// What an object is told: status and reason of its condition.
-fn told(condition: Option<Value>, status: &str, reason: &str, word: &str) -> bool {
-    let told = condition.unwrap_or_default();
-    let message = told["message"].as_str().unwrap_or_default();
-    told["status"] == status && told["reason"] == reason && message.contains(word) && message.contains("to v2")
+/// Checks what an object reports: status and reason of its condition.
+fn condition_is(condition: Option<Value>, status: &str, reason: &str, word: &str) -> bool {
+    let found = condition.unwrap_or_default();
+    let message = found["message"].as_str().unwrap_or_default();
+    found["status"] == status && found["reason"] == reason && message.contains(word) && message.contains("to v2")
 }
 
 #[tokio::test]
@@ -97,7 +97,7 @@ async fn a_brownout_is_announced_held_and_lifted_in_time() -> Result<()> {
         let (starts, ends) = brownout(context, "Announced").await?;
         ensure!(ends.duration_since(starts) == SignedDuration::from_secs(8), "from {starts} to {ends}");
         let word = format!("from {starts} to {ends}");
-        let announced = |told_on: Option<Value>| told(told_on, "False", "BrownoutAnnounced", &word);
+        let announced = |found: Option<Value>| condition_is(found, "False", "BrownoutAnnounced", &word);
         subscriptions
             .wait_state("mail", "is told", seconds(5), |object| announced(condition(object, "ContractBrownout")))
             .await?;
@@ -115,7 +115,7 @@ async fn a_brownout_is_announced_held_and_lifted_in_time() -> Result<()> {
         client::must_be_refused(&binding, "receive", async |it| it.receiver(&address::queue(&queue), 1).await.map(drop)).await?;
         client::send(&binding.connect().await?, &to("v2"), "m3").await?;
         let on = |object: &Subscription| {
-            is_ready(object) && told(condition(object, "ContractBrownout"), "True", "VersionBrownout", "is closed until")
+            is_ready(object) && condition_is(condition(object, "ContractBrownout"), "True", "VersionBrownout", "is closed until")
         };
         subscriptions.wait_state("mail", "is told that it is on", seconds(3), on).await?;
         ensure!(Timestamp::now() < ends, "this machine is too slow for the dates of the test");
@@ -130,8 +130,8 @@ async fn a_brownout_is_announced_held_and_lifted_in_time() -> Result<()> {
         brownout(context, "Over").await?;
         let found = drain(&context.broker, &context.namespace, &queue).await?;
         ensure!(found == ["m1", "m2", "m3", "m4"], "{found:?}");
-        let untold = |object: &Subscription| condition(object, "ContractBrownout").is_none();
-        subscriptions.wait_state("mail", "is told no more", seconds(5), untold).await?;
+        let is_cleared = |object: &Subscription| condition(object, "ContractBrownout").is_none();
+        subscriptions.wait_state("mail", "is told no more", seconds(5), is_cleared).await?;
 
         // Who was closed out for a while has not lost its place: a version in Sunset takes in nobody else.
         let over = |contract: &ServiceContract| status(contract)["versions"][0]["state"] == "Sunset";

@@ -1,4 +1,4 @@
-//! Checks of messages: what is not as the schema says is counted and told without anything of it, and goes its way.
+//! Checks of messages: what is not as the schema says is counted and reported without anything of it, and goes its way.
 
 use anyhow::{Context, Result, ensure};
 use entente_amqp::{Outcome, address};
@@ -45,7 +45,7 @@ async fn messages_are_checked_and_go_their_way() -> Result<()> {
         contracts.create_ready(NAME, spec()).await?;
         let exchange = format!("contract.{NAME}.v1.placed");
         let to = address::exchange(&exchange, "");
-        // Nobody subscribes, and nobody is told that somebody does.
+        // Nobody subscribes, and no status says that somebody does.
         let sample = format!("queues/{}/entente.check.{NAME}.placed", context.namespace);
         wait_until("the sample has its queue", seconds(10), async || Ok(context.broker.get(&sample).await?.is_some())).await?;
         let outcomes = send_to(&context.broker, &context.namespace, &to, vec![entente_amqp::Outgoing::new("lost", "{}")]).await?;
@@ -73,17 +73,17 @@ async fn messages_are_checked_and_go_their_way() -> Result<()> {
         }
         connection.close().await?;
 
-        let told = |contract: &ServiceContract| version(contract)["checks"].clone();
+        let checks_of = |contract: &ServiceContract| version(contract)["checks"].clone();
         let contract = contracts
-            .wait_state(NAME, "tells of a violation", seconds(15), |it| told(it)["violations"].as_i64() >= Some(1))
+            .wait_state(NAME, "tells of a violation", seconds(15), |it| checks_of(it)["violations"].as_i64() >= Some(1))
             .await?;
-        let checks = told(&contract);
+        let checks = checks_of(&contract);
         println!("{checks}");
         let last = &checks["lastViolation"];
         ensure!(last["operation"] == "placed" && last["rule"] == "type", "{checks}");
         ensure!(last["path"] == "/card" || last["path"] == "/*", "{checks}");
-        let is_told = |event: &Event| event.reason.as_deref() == Some("MessagesViolateSchema");
-        wait_until("an Event tells of it", seconds(10), async || Ok(events(context).await?.iter().any(is_told))).await?;
+        let is_violation = |event: &Event| event.reason.as_deref() == Some("MessagesViolateSchema");
+        wait_until("an Event tells of it", seconds(10), async || Ok(events(context).await?.iter().any(is_violation))).await?;
         let written = format!("{}{}", status(&contract), serde_json::to_string(&events(context).await?)?);
         ensure!(!written.contains("hunter2"), "something of a message is told: {written}");
 
@@ -96,9 +96,9 @@ async fn messages_are_checked_and_go_their_way() -> Result<()> {
         let used = version(&used)["use"].clone();
         ensure!(used["consumers"] == 0, "{used}");
 
-        // No longer asked for, they are no longer told, and no copy is made.
+        // No longer asked for, they are no longer reported, and no copy is made.
         contracts.patch(NAME, json!({"spec": {"checks": null}})).await?;
-        contracts.wait_state(NAME, "has no checks", seconds(10), |it| told(it).is_null()).await?;
+        contracts.wait_state(NAME, "has no checks", seconds(10), |it| checks_of(it).is_null()).await?;
         wait_until("no sample is taken", seconds(10), async || Ok(!is_bound().await?)).await.map(drop).context("checks are off")
     })
     .await

@@ -223,7 +223,7 @@ async fn a_password_changes_without_one_failed_send() -> Result<()> {
         .await?;
         let previous = client.status.and_then(|status| status.previous).context("none")?;
         ensure!(previous.username == old.get("username")?);
-        // The time is told in whole seconds.
+        // The time is reported in whole seconds.
         ensure!(previous.until.0.duration_since(asked_at).as_secs_f64() >= 7.0, "the overlap is {previous:?}");
         let left = || previous.until.0.duration_since(Timestamp::now()).as_secs_f64();
         // Within the overlap nothing fails.

@@ -91,13 +91,13 @@ async fn is_refused(context: &TestContext, name: &str, wanted: &Value, word: &st
     Ok(())
 }
 
-pub fn of_version<'a>(told: &'a Value, name: &str) -> &'a Value {
-    told["versions"].as_array().and_then(|all| all.iter().find(|version| version["name"] == name)).unwrap_or(&Value::Null)
+pub fn of_version<'a>(reported: &'a Value, name: &str) -> &'a Value {
+    reported["versions"].as_array().and_then(|all| all.iter().find(|version| version["name"] == name)).unwrap_or(&Value::Null)
 }
 
 pub async fn version_is(context: &TestContext, name: &str, what: &str, is: impl Fn(&Value) -> bool) -> Result<()> {
-    let told = |contract: &ServiceContract| is(of_version(&status(contract), name));
-    contracts(context).wait_state(NAME, &format!("{name} {what}"), seconds(25), told).await.map(drop)
+    let is_reached = |contract: &ServiceContract| is(of_version(&status(contract), name));
+    contracts(context).wait_state(NAME, &format!("{name} {what}"), seconds(25), is_reached).await.map(drop)
 }
 
 pub async fn sends(context: &TestContext, version: &str, name: &str) -> Result<()> {
@@ -127,11 +127,11 @@ async fn a_new_version_feeds_the_subscribers_of_the_old_one() -> Result<()> {
         let mut three = two_versions();
         let incompatible = version("v3", "Active", &json!({"id": {"type": "integer"}}));
         three.as_array_mut().context("no list")?.push(incompatible);
-        let Err(told) = contracts(context).patch(NAME, json!({"spec": {"versions": three}})).await else {
+        let Err(error) = contracts(context).patch(NAME, json!({"spec": {"versions": three}})).await else {
             anyhow::bail!("what v1's readers cannot read was taken");
         };
-        let told = format!("{told:#}");
-        ensure!(told.contains("v3 is not compatible with v1") && told.contains("/properties/id"), "{told}");
+        let error = format!("{error:#}");
+        ensure!(error.contains("v3 is not compatible with v1") && error.contains("/properties/id"), "{error}");
         sends(context, "v2", "m3").await?;
         got(context, "old", &["m3"]).await?;
 
@@ -146,9 +146,9 @@ async fn a_new_version_feeds_the_subscribers_of_the_old_one() -> Result<()> {
     .await
 }
 
-/// What was stored while nobody judged must not be stuck: its messages are fixed, but it was never offered and can be taken back.
+/// What was stored while no webhook validated must not be stuck: its messages are fixed, but it was never offered and can be taken back.
 #[tokio::test]
-async fn without_admission_the_status_tells_of_a_break_and_it_can_be_mended() -> Result<()> {
+async fn without_admission_the_status_reports_a_break_and_it_can_be_fixed() -> Result<()> {
     with_test_context("contract-unseen", async |context| {
         let label = Patch::Merge(json!({"metadata": {"labels": {"entente.dev/admission": "ignore"}}}));
         context.cluster.namespaces().patch(&context.namespace, &PatchParams::default(), &label).await?;
@@ -173,10 +173,10 @@ async fn without_admission_the_status_tells_of_a_break_and_it_can_be_mended() ->
         contracts(context).patch(NAME, with_v3(json!({"id": {"type": "string"}, "weight": {"type": "integer"}}))?).await?;
         version_is(context, "v3", "is offered", |version| version["state"] == "Active").await?;
         // What is offered stays.
-        let Err(told) = contracts(context).patch(NAME, json!({"spec": {"versions": two_versions()}})).await else {
+        let Err(error) = contracts(context).patch(NAME, json!({"spec": {"versions": two_versions()}})).await else {
             anyhow::bail!("an offered version was removed");
         };
-        ensure!(format!("{told:#}").contains("deprecate it first"), "{told:#}");
+        ensure!(format!("{error:#}").contains("deprecate it first"), "{error:#}");
         Ok(())
     })
     .await
@@ -204,20 +204,21 @@ async fn a_version_ends_with_notice_and_not_while_it_is_used() -> Result<()> {
         }
         change(context, "v1", &deprecated(SignedDuration::from_secs(6))).await?;
         let at = Timestamp::now();
-        let word = |told: Option<Value>| told.map(|told| format!("{} {}", told["reason"], told["message"])).unwrap_or_default();
-        let is_told =
+        let word =
+            |found: Option<Value>| found.map(|found| format!("{} {}", found["reason"], found["message"])).unwrap_or_default();
+        let has_notice =
             |text: String| ["VersionDeprecated", "v2 has amounts", "to v2", "team orders"].iter().all(|part| text.contains(part));
-        let told = |object: &Subscription| is_told(word(condition(object, "ContractDeprecated")));
-        subscriptions(context).wait_state("mail", "is told", seconds(10), told).await?;
-        let told = |object: &Client| is_told(word(condition(object, "ContractDeprecated")));
-        clients(context).wait_state("shop", "is told", seconds(10), told).await?;
+        let is_notified = |object: &Subscription| has_notice(word(condition(object, "ContractDeprecated")));
+        subscriptions(context).wait_state("mail", "is told", seconds(10), is_notified).await?;
+        let is_notified = |object: &Client| has_notice(word(condition(object, "ContractDeprecated")));
+        clients(context).wait_state("shop", "is told", seconds(10), is_notified).await?;
         is_refused(context, "v1", &deprecated(SignedDuration::from_secs(-60)), "never moves earlier").await?;
 
         version_is(context, "v1", "is in Sunset", |version| version["state"] == "Sunset").await?;
         ensure!(Timestamp::now().duration_since(at) >= SignedDuration::from_secs(3), "the notice was shortened");
         let late = json!({"contractRef": reference("v1"), "deletionPolicy": "Delete"});
-        let Err(told) = subscriptions(context).create("late", late).await else { anyhow::bail!("v1 takes in one more") };
-        ensure!(format!("{told:#}").contains("takes no new bindings"), "{told:#}");
+        let Err(error) = subscriptions(context).create("late", late).await else { anyhow::bail!("v1 takes in one more") };
+        ensure!(format!("{error:#}").contains("takes no new bindings"), "{error:#}");
         sender.send(Outgoing::new("m2", "{}")).await?.accepted()?;
         got(context, "mail", &["m1", "m2"]).await?;
         is_refused(context, "v1", &json!({"desiredState": "Retired"}), "retirable").await?;
@@ -245,8 +246,8 @@ async fn a_version_ends_with_notice_and_not_while_it_is_used() -> Result<()> {
 
         // The contract itself does not go while somebody depends on it, unless that is meant; and then not before they are gone.
         version_is(context, "v2", "is used", |version| version["use"]["subscriptions"] == 1).await?;
-        let Err(told) = contracts(context).delete(NAME).await else { anyhow::bail!("it went while it was in use") };
-        ensure!(format!("{told:#}").contains("1 durable subscription"), "{told:#}");
+        let Err(error) = contracts(context).delete(NAME).await else { anyhow::bail!("it went while it was in use") };
+        ensure!(format!("{error:#}").contains("1 durable subscription"), "{error:#}");
         let meant = json!({"metadata": {"annotations": {"entente.dev/delete-in-use": "orders is no more"}}});
         contracts(context).patch(NAME, meant).await?;
         contracts(context).delete(NAME).await?;
@@ -276,17 +277,17 @@ async fn refused_are_counted(context: &TestContext, moved: &client::Binding, sta
     };
     version_is(context, "v1", "tells who was refused", counted).await?;
     let contract = contracts(context).api.get(NAME).await?;
-    let told = status(&contract);
-    println!("refused: {}", of_version(&told, "v1")["refused"]);
-    ensure!(of_version(&told, "v2")["refused"].is_null(), "nobody was refused v2: {told}");
+    let reported = status(&contract);
+    println!("refused: {}", of_version(&reported, "v1")["refused"]);
+    ensure!(of_version(&reported, "v2")["refused"].is_null(), "nobody was refused v2: {reported}");
     let text = |name: &str| format!("{} was refused v1, which is Retired", client(name));
-    let is_told = async || {
+    let has_events = async || {
         let events = context.cluster.events(&context.namespace).list(&ListParams::default()).await?;
         let notes: Vec<String> = events.into_iter().filter_map(|event| event.message).collect();
         Ok(["stays", "moved"].iter().all(|name| notes.iter().any(|note| note.starts_with(&text(name)))))
     };
     // Events wait while the operator is busy.
-    wait_until("Events name them", seconds(60), is_told).await.map(drop)
+    wait_until("Events name them", seconds(60), has_events).await.map(drop)
 }
 
 /// Somebody who never moves does not hold a version for ever; and he has had his notice.
@@ -309,17 +310,18 @@ async fn a_version_in_use_is_retired_with_a_reason_after_its_notice() -> Result<
         version_is(context, "v1", "is in Sunset", |version| version["state"] == "Sunset").await?;
         sends(context, "v1", "m1").await?;
         change(context, "v1", &json!({"desiredState": "Retired"})).await?;
-        let told = |object: &Subscription| condition(object, "Ready").is_some_and(|ready| ready["reason"] == "VersionRetired");
-        subscriptions(context).wait_state("mail", "is cut off", seconds(10), told).await?;
+        let is_cut_off =
+            |object: &Subscription| condition(object, "Ready").is_some_and(|ready| ready["reason"] == "VersionRetired");
+        subscriptions(context).wait_state("mail", "is cut off", seconds(10), is_cut_off).await?;
         got(context, "mail", &["m1"]).await?;
         refused_are_counted(context, &moved, &stays).await?;
         let reason = |text: &str| text.contains("to Retired, whoever uses it: nobody answers for mail");
         // Events wait while there is other work.
-        let told = async || {
+        let has_event = async || {
             let events = context.cluster.events(&context.namespace).list(&ListParams::default()).await?;
             Ok(events.iter().any(|event| event.message.as_deref().is_some_and(reason)))
         };
-        wait_until("an Event has the reason", seconds(20), told).await.map(drop)
+        wait_until("an Event has the reason", seconds(20), has_event).await.map(drop)
     })
     .await
 }

@@ -80,7 +80,7 @@ async fn i1_delete_if_empty_waits_for_messages_that_are_to_be_retried() -> Resul
     .await
 }
 
-/// The broker's own figures are from before the message came.
+/// The broker's own counts are from before the message came.
 #[tokio::test]
 async fn i1_a_message_that_a_consumer_has_just_taken_holds_its_queue() -> Result<()> {
     with_test_context("if-taken", async |context| {
@@ -99,7 +99,7 @@ async fn i1_a_message_that_a_consumer_has_just_taken_holds_its_queue() -> Result
     .await
 }
 
-/// They came after the broker's last figures of the queue that is no longer wanted.
+/// They came after the broker's last counts of the queue that is no longer wanted.
 #[tokio::test]
 async fn i1_fresh_dead_letters_stay_when_the_next_ones_go_elsewhere() -> Result<()> {
     with_test_context("dead-moved", async |context| {

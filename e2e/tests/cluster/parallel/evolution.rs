@@ -71,17 +71,17 @@ async fn sent(stage: &Stage, part: &str) -> Result<()> {
 
 async fn version_is(stage: &Stage, name: &str, what: &str, is: impl Fn(&Value) -> bool) -> Result<()> {
     let of = |contract: &ServiceContract| {
-        let told = status(contract);
-        let mut versions = told["versions"].as_array().into_iter().flatten();
+        let reported = status(contract);
+        let mut versions = reported["versions"].as_array().into_iter().flatten();
         versions.find(|version| version["name"] == name).is_some_and(&is)
     };
     let contracts = Objects::<ServiceContract>::of(&stage.cluster, "parcels");
     contracts.wait_state("parcels", &format!("{name} {what}"), seconds(25), of).await.map(drop)
 }
 
-fn is_told(subscription: &Subscription) -> bool {
-    let told = condition(subscription, "ContractDeprecated").unwrap_or_default().to_string();
-    ["VersionDeprecated", "v2 has weights", "to v2", "parcels@example.com"].iter().all(|part| told.contains(part))
+fn has_notice(subscription: &Subscription) -> bool {
+    let notice = condition(subscription, "ContractDeprecated").unwrap_or_default().to_string();
+    ["VersionDeprecated", "v2 has weights", "to v2", "parcels@example.com"].iter().all(|part| notice.contains(part))
 }
 
 #[tokio::test]
@@ -102,7 +102,7 @@ async fn a_contract_evolves_as_its_example_says() -> Result<()> {
         let sunset = Timestamp::now().saturating_add(LEFT)?;
         let date = format!("{sunset:.0}");
         taken("steps/08-deprecate.yaml", Some(&date)).await?;
-        subscriptions.wait_state("deliveries", "is told", seconds(5), is_told).await?;
+        subscriptions.wait_state("deliveries", "is told", seconds(5), has_notice).await?;
         let Applied { well, said } = kubectl("steps/09-newcomer.yaml", None, &["--dry-run=server"]).await?;
         ensure!(well && said.contains("Warning: parcels/v1 is deprecated") && said.contains("move to v2"), "{said}");
         version_is(stage, "v1", "is used", |version| version["use"]["subscriptions"] == 1).await?;

@@ -282,14 +282,14 @@ async fn consumers_wake_and_sleep_as_their_example_says() -> Result<()> {
     .await
 }
 
-/// So short that several changes meet in one visit, or so long that each is seen alone.
+/// So short that several changes meet in one reconcile, or so long that each is seen alone.
 async fn pause(random: &mut SeededRandom) -> Result<()> {
     let pauses = [Duration::ZERO, Duration::from_millis(50), Duration::from_millis(500)];
     tokio::time::sleep(pauses[random.index(pauses.len())?]).await;
     Ok(())
 }
 
-fn told(objects: &[&Manifest]) -> String {
+fn describe(objects: &[&Manifest]) -> String {
     objects.iter().map(ToString::to_string).collect::<Vec<_>>().join(", ")
 }
 
@@ -303,14 +303,14 @@ async fn i4_every_order_of_the_example_converges() -> Result<()> {
         for round in 1..=ROUNDS {
             let mut objects = stage.objects();
             random.shuffle(&mut objects)?;
-            println!("round {round}: apply {}", told(&objects));
+            println!("round {round}: apply {}", describe(&objects));
             for object in &objects {
                 object.apply(&stage.cluster).await?;
                 pause(&mut random).await?;
             }
             let ready = stage.all_ready(&objects).await?;
             random.shuffle(&mut objects)?;
-            println!("round {round}: Ready in {ready:?}; delete {}", told(&objects));
+            println!("round {round}: Ready in {ready:?}; delete {}", describe(&objects));
             for object in &objects {
                 object.delete(&stage.cluster).await?;
                 pause(&mut random).await?;
@@ -324,7 +324,7 @@ async fn i4_every_order_of_the_example_converges() -> Result<()> {
         random.shuffle(&mut objects)?;
         let (first, second) = objects.split_at(objects.len() / 2);
         let doomed = NAMESPACES[random.index(NAMESPACES.len())?];
-        println!("last: apply {}; then the namespace {doomed} goes; then the rest", told(first));
+        println!("last: apply {}; then the namespace {doomed} goes; then the rest", describe(first));
         for object in first {
             object.apply(&stage.cluster).await?;
             pause(&mut random).await?;
@@ -341,7 +341,7 @@ async fn i4_every_order_of_the_example_converges() -> Result<()> {
         for object in &left {
             object.delete(&stage.cluster).await?;
         }
-        println!("{} were gone in {:?}", told(&left), stage.all_gone(&left).await?);
+        println!("{} were gone in {:?}", describe(&left), stage.all_gone(&left).await?);
         Ok(())
     })
     .await

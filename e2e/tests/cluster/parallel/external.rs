@@ -116,19 +116,19 @@ async fn an_existing_rabbitmq_gets_queues_and_says_what_it_lacks() -> Result<()>
     .await
 }
 
-/// Wrong credentials are a condition, and so is what is missing; both are mended in the Secret alone.
+/// Wrong credentials are a condition, and so is what is missing; both are fixed in the Secret alone.
 async fn credentials(context: &TestContext, rabbit: &Rabbit) -> Result<()> {
     broker_is(context, "refuses the password", "Ready", ("False", "CredentialsRefused")).await?;
     let queues: Objects<Queue> = of(context);
     queues.create("orders", on(json!({}))).await?;
-    let told = queues.wait_not_ready("orders", "BrokerNotReady").await?;
-    ensure!(told.contains("does not accept") && told.contains(BROKER), "{told}");
+    let message = queues.wait_not_ready("orders", "BrokerNotReady").await?;
+    ensure!(message.contains("does not accept") && message.contains(BROKER), "{message}");
     write_secret(&context.cluster, json!({"username": rabbit.username, "password": rabbit.password})).await?;
     let seen = broker_is(context, "is Ready", "Ready", ("True", "Ready")).await?;
-    let told = status(&seen);
-    ensure!(told["version"].as_str().is_some_and(|version| version.starts_with("4.")), "{told}");
-    ensure!(told["readyNodes"] == "1/1" && told["endpoints"]["amqp"] == rabbit.amqp_uri(), "{told}");
-    ensure!(!told.to_string().contains(&rabbit.password), "the password is in the status");
+    let reported = status(&seen);
+    ensure!(reported["version"].as_str().is_some_and(|version| version.starts_with("4.")), "{reported}");
+    ensure!(reported["readyNodes"] == "1/1" && reported["endpoints"]["amqp"] == rabbit.amqp_uri(), "{reported}");
+    ensure!(!reported.to_string().contains(&rabbit.password), "the password is in the status");
     queues.wait_ready("orders", seconds(30)).await?;
     unscaled(&queues).await?;
     let sets: Api<StatefulSet> = Api::namespaced(context.cluster.client.clone(), SYSTEM);
@@ -154,8 +154,8 @@ async fn objects(context: &TestContext, broker: &BrokerAccess) -> Result<()> {
     ensure!(receive(broker, host, "orders", 20).await?.len() == 20, "messages are missing");
 
     let lacking = broker_is(context, "lacks the plugin", "FiltersSupported", ("False", "PluginMissing")).await?;
-    let told = condition(&lacking, "FiltersSupported").unwrap_or_default()["message"].to_string();
-    ensure!(told.contains(PLUGIN) && told.contains("nable"), "{told}");
+    let explanation = condition(&lacking, "FiltersSupported").unwrap_or_default()["message"].to_string();
+    ensure!(explanation.contains(PLUGIN) && explanation.contains("nable"), "{explanation}");
     ensure!(condition(&lacking, "EventsHeard").unwrap_or_default()["reason"] == "ResyncOnly", "{}", status(&lacking));
 
     let (queues, topics, subscriptions, clients): (Objects<Queue>, Objects<Topic>, Objects<Subscription>, Objects<Client>) =
@@ -165,13 +165,13 @@ async fn objects(context: &TestContext, broker: &BrokerAccess) -> Result<()> {
     queues.create("tapped", on(json!({"taps": [{"name": "copy", "queueRef": {"name": "orders"}}]}))).await?;
     let access = |verb: &str| json!([{"name": "orders", "queueRef": {"name": "orders"}, "verbs": [verb]}]);
     clients.create("sender", on(json!({"access": access("Send")}))).await?;
-    for told in [
+    for explanation in [
         topics.wait_not_ready("news", "FiltersNotSupported").await?,
         subscriptions.wait_not_ready("mail", "FiltersNotSupported").await?,
         queues.wait_not_ready("tapped", "FiltersNotSupported").await?,
         clients.wait_not_ready("sender", "FiltersNotSupported").await?,
     ] {
-        ensure!(told.contains(PLUGIN) && told.contains("install and enable"), "{told}");
+        ensure!(explanation.contains(PLUGIN) && explanation.contains("install and enable"), "{explanation}");
     }
     ensure!(broker.queue(host, "tapped").await?.is_none(), "the tapped Queue was made by half");
 
@@ -188,7 +188,7 @@ async fn objects(context: &TestContext, broker: &BrokerAccess) -> Result<()> {
     receiver.close().await?;
     connection.close().await?;
 
-    // Nobody tells of it: it comes back with the next resync.
+    // No event reports it: it comes back with the next resync.
     broker.delete(&format!("queues/{host}/orders")).await?;
     let back =
         wait_until("the queue is there again", seconds(100), async || Ok(broker.queue(host, "orders").await?.is_some())).await?;
@@ -283,9 +283,9 @@ pub(super) fn main_uri() -> String {
 
 /// What a Secret needs to log in there.
 pub(super) async fn main_login(context: &TestContext) -> Result<Value> {
-    let authority = context.cluster.secrets(SYSTEM).get("main-tls").await?;
-    let authority = authority.data.as_ref().and_then(|data| data.get("ca.crt")).context("no authority")?;
-    let ca = String::from_utf8(authority.0.clone())?;
+    let tls = context.cluster.secrets(SYSTEM).get("main-tls").await?;
+    let ca_pem = tls.data.as_ref().and_then(|data| data.get("ca.crt")).context("no authority")?;
+    let ca = String::from_utf8(ca_pem.0.clone())?;
     Ok(json!({"username": context.broker.username, "password": context.broker.password, "ca.crt": ca}))
 }
 
@@ -315,12 +315,12 @@ async fn an_existing_rabbitmq_with_tls_serves_topics() -> Result<()> {
 
         // I8, I3: an address of the operator's own machine, and a Secret that Entente made, are refused.
         let patch = json!({"spec": {"external": {"uri": "http://127.0.0.1:8080"}}});
-        let Err(told) = brokers(cluster).patch(BROKER, patch).await else { anyhow::bail!("the operator's own machine was taken") };
-        ensure!(format!("{told:#}").contains("own machine"), "{told:#}");
+        let Err(error) = brokers(cluster).patch(BROKER, patch).await else { anyhow::bail!("the operator's own machine was taken") };
+        ensure!(format!("{error:#}").contains("own machine"), "{error:#}");
         let patch = json!({"spec": {"external": {"uri": main_uri(), "secretRef": {"name": "main-admin"}}}});
         brokers(cluster).patch(BROKER, patch).await?;
         ensure!(brokers(cluster).wait_not_ready(BROKER, "CredentialsRefused").await?.contains("made by Entente"));
-        // What answers there is no RabbitMQ, and nothing of its words is told.
+        // What answers there is no RabbitMQ, and nothing of its words is reported.
         let patch = json!({"spec": {"external": {"uri": "http://entente-operator-metrics.entente-system.svc.cluster.local:8080", "secretRef": {"name": BROKER}}}});
         brokers(cluster).patch(BROKER, patch).await?;
         let other = broker_is(context, "finds no RabbitMQ", "Ready", ("False", "NotRabbitMQ")).await?;

@@ -1,4 +1,4 @@
-//! The table of filters before a real broker: it is the judge of what core says.
+//! The table of filters before a real broker: the broker checks what core says.
 //!
 //! Each filter that core takes for valid gets a queue, and each message is sent once, so that every filter meets every
 //! message, not only its own.

@@ -96,7 +96,7 @@ async fn rhea_and_proton_do_the_quickstart() -> Result<()> {
 
 /// A Client's user may do what is declared and nothing else, and these clients say so.
 #[tokio::test]
-async fn rhea_and_proton_tell_what_is_not_allowed() -> Result<()> {
+async fn rhea_and_proton_report_what_is_not_allowed() -> Result<()> {
     let programs = Clients::installed().await?;
     with_test_context("foreign-no", async |context| {
         let queues: Objects<Queue> = Objects::of(&context.cluster, &context.namespace);
@@ -111,8 +111,8 @@ async fn rhea_and_proton_tell_what_is_not_allowed() -> Result<()> {
         for program in [Program::Rhea, Program::Proton] {
             for arguments in [["receive", "/queues/other", "1"].as_slice(), ["send", "/exchanges/queue.own"].as_slice()] {
                 let answer: Result<Value> = programs.run(program, &binding, arguments, Some(&messages)).await;
-                let told = format!("{:#}", answer.err().with_context(|| format!("{program:?} {arguments:?} was allowed"))?);
-                ensure!(told.contains("unauthorized-access"), "{program:?} {arguments:?}: {told}");
+                let error = format!("{:#}", answer.err().with_context(|| format!("{program:?} {arguments:?} was allowed"))?);
+                ensure!(error.contains("unauthorized-access"), "{program:?} {arguments:?}: {error}");
             }
         }
         Ok(())
@@ -234,7 +234,7 @@ fn messages() -> Vec<Value> {
         json!({}),
     ];
     let mut messages: Vec<Value> = application.into_iter().map(|application| json!({"application": application})).collect();
-    // JavaScript has no such number: it is told as text.
+    // JavaScript has no such number: it is reported as text.
     messages.push(json!({"application": {"number": {"long": "9007199254740993"}}}));
     messages.push(json!({"application": {"number": {"ulong": "18446744073709551615"}}}));
     for properties in [
@@ -256,7 +256,7 @@ fn messages() -> Vec<Value> {
     messages
 }
 
-/// What core is told of such a message.
+/// What core is given of such a message.
 fn sections(message: &Value) -> Result<Message> {
     let mut sections = json!({"application": message["application"]});
     if message.get("properties").is_some() {

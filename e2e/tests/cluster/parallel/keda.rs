@@ -15,15 +15,15 @@ const NOT_FOUND: i64 = 5;
 /// What KEDA has to know: whom to trust, and where to ask.
 async fn binding(context: &TestContext) -> Result<Binding> {
     let secret = context.cluster.secrets(SYSTEM).get(SERVICE).await?;
-    let authority = secret.data.as_ref().and_then(|data| data.get("ca.crt")).context("the Secret has no ca.crt")?;
+    let ca_pem = secret.data.as_ref().and_then(|data| data.get("ca.crt")).context("the Secret has no ca.crt")?;
     let host = format!("{SERVICE}.{SYSTEM}.svc");
     let service = context.cluster.services(SYSTEM).get(SERVICE).await?;
     let address = service.spec.and_then(|spec| spec.cluster_ip).context("the Service has no address")?;
-    Binding::of([("ca.crt", authority.0.as_slice()), ("host", host.as_bytes())], address)
+    Binding::of([("ca.crt", ca_pem.0.as_slice()), ("host", host.as_bytes())], address)
 }
 
 #[tokio::test]
-async fn keda_is_told_the_depth_and_woken_by_the_first_message() -> Result<()> {
+async fn keda_is_sent_the_depth_and_woken_by_the_first_message() -> Result<()> {
     let programs = Clients::installed().await?;
     with_test_context("keda", async |context| {
         context.create_ready("orders", json!({"deletionPolicy": "Delete"})).await?;
@@ -42,16 +42,16 @@ async fn keda_is_told_the_depth_and_woken_by_the_first_message() -> Result<()> {
         // Two answers: nothing waits, and then, without being asked again, something does.
         let known = metadata("orders");
         let arguments = ["StreamIsActive", context.namespace.as_str(), known.as_str(), "2"];
-        let told = programs.run::<Value>(Program::Keda, &binding, &arguments, None);
+        let answers = programs.run::<Value>(Program::Keda, &binding, &arguments, None);
         let sent = async {
             // How long the client takes to find the leader is chance: sent too early, the first answer would be the last.
             wait_until("the first answer came", seconds(25), async || Ok(binding.field("answered").is_ok())).await?;
             amqp::send(&context.broker, &context.namespace, "orders", 30).await
         };
-        let (told, sent) = tokio::join!(told, sent);
+        let (answers, sent) = tokio::join!(answers, sent);
         sent?;
-        let told = told?;
-        ensure!(told == json!([{"result": false}, {"result": true}]), "{told}");
+        let answers = answers?;
+        ensure!(answers == json!([{"result": false}, {"result": true}]), "{answers}");
         let depth = async || {
             let depth = ask("GetMetrics", &context.namespace, &metadata("orders")).await?;
             ensure!(

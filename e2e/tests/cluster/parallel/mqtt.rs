@@ -76,8 +76,8 @@ async fn meet(context: &TestContext, programs: &Clients, broker: &BrokerAccess, 
         (&["subscribe", "s", "meters/#"], None, "Not authorized"),
     ] {
         let refused: Result<Value> = programs.run(Program::Mqtt, &binding, arguments, input.as_ref()).await;
-        let told = format!("{:#}", refused.err().with_context(|| format!("{arguments:?} was allowed"))?);
-        ensure!(told.contains(answer), "{arguments:?}: {told}");
+        let error = format!("{:#}", refused.err().with_context(|| format!("{arguments:?} was allowed"))?);
+        ensure!(error.contains(answer), "{arguments:?}: {error}");
     }
 
     // One that declares topics.
@@ -94,8 +94,8 @@ async fn meet(context: &TestContext, programs: &Clients, broker: &BrokerAccess, 
         (&["subscribe", "s", "+/7"], None, "Not authorized"),
     ] {
         let refused: Result<Value> = programs.run(Program::Mqtt, &device, arguments, input.as_ref()).await;
-        let told = format!("{:#}", refused.err().with_context(|| format!("{arguments:?} was allowed"))?);
-        ensure!(told.contains(answer), "{arguments:?}: {told}");
+        let error = format!("{:#}", refused.err().with_context(|| format!("{arguments:?} was allowed"))?);
+        ensure!(error.contains(answer), "{arguments:?}: {error}");
     }
     // Without a permission for topics RabbitMQ allows all of them.
     let permission = format!("topic-permissions/{host}/{user}");
@@ -147,8 +147,8 @@ async fn meet(context: &TestContext, programs: &Clients, broker: &BrokerAccess, 
     ];
     let elsewhere = Binding::of(files.into_iter().map(|(key, value)| (key, value.as_bytes())), address_of_broker.to_owned())?;
     let answer: Result<Value> = programs.run(Program::Mqtt, &elsewhere, &["publish", "meters/7"], Some(&reading(1))).await;
-    let told = format!("{:#}", answer.err().context("another virtual host was let in")?);
-    ensure!(told.to_lowercase().contains("not authorized") || told.contains("135"), "{told}");
+    let error = format!("{:#}", answer.err().context("another virtual host was let in")?);
+    ensure!(error.to_lowercase().contains("not authorized") || error.contains("135"), "{error}");
 
     queues.patch("readings", json!({"spec": {"deletionPolicy": "Delete"}})).await?;
     queues.delete("readings").await?;

@@ -34,8 +34,8 @@ async fn every_node_gives_a_silent_one_up_after_15_seconds() -> Result<()> {
     for pod in cluster.broker_pods().await? {
         let name = pod.name_any();
         wait_until(&format!("{name} has the configured net_ticktime"), seconds(10), async || {
-            let told = machine::evaluate(&name, "net_kernel:get_net_ticktime().").await?;
-            ensure!(told.trim() == "15", "{told}");
+            let tick_time = machine::evaluate(&name, "net_kernel:get_net_ticktime().").await?;
+            ensure!(tick_time.trim() == "15", "{tick_time}");
             Ok(true)
         })
         .await?;

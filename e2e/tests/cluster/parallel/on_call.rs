@@ -123,8 +123,8 @@ async fn dead_letters_are_seen_as_they_are_and_sent_back() -> Result<()> {
         .await?;
 
         output(context, administrator, &["redrive", "orders", "--limit", "10"]).await?;
-        let told = output(context, administrator, &["redrive", "orders"]).await?;
-        ensure!(told.starts_with("290 messages sent, 0 stay"), "{told}");
+        let printed = output(context, administrator, &["redrive", "orders"]).await?;
+        ensure!(printed.starts_with("290 messages sent, 0 stay"), "{printed}");
         let received = take(context, "orders").await?;
         ensure!(ids(&received) == (0..300).collect::<Vec<_>>(), "{:?}", ids(&received));
         ensure!(
@@ -254,8 +254,8 @@ async fn i3_a_tenant_sees_own_messages_and_no_others() -> Result<()> {
         ensure!(top[0]["name"] == "orders" && top[0]["deadLetters"] == 20 && top[0]["oldestSeconds"] == 0, "{top}");
         ensure!(top[1]["name"] == "salaries" && top[1]["oldestSeconds"].is_null(), "{top}");
 
-        let told = output(context, tenant, &["redrive", "orders"]).await?;
-        ensure!(told.starts_with("20 messages sent, 0 stay"), "{told}");
+        let printed = output(context, tenant, &["redrive", "orders"]).await?;
+        ensure!(printed.starts_with("20 messages sent, 0 stay"), "{printed}");
         ensure!(take(context, "orders").await?.len() == 20);
         let done = events(context, "Redrive").await?;
         ensure!(done.iter().any(|event| event.contains(":on-call sent 20")), "{done:?}");

@@ -32,8 +32,8 @@ async fn i1_a_namespace_that_comes_back_has_its_messages() -> Result<()> {
         send(&context.broker, &context.namespace, "orders", 3).await?;
         delete_namespace(context).await?;
         wait_until("the Broker tells of the orphan", seconds(30), async || {
-            let told = orphan(context).await?.unwrap_or_default();
-            ensure!(told["queues"] == 2 && told["messages"] == 3, "{told}");
+            let reported = orphan(context).await?.unwrap_or_default();
+            ensure!(reported["queues"] == 2 && reported["messages"] == 3, "{reported}");
             Ok(true)
         })
         .await?;

@@ -90,8 +90,8 @@ fn used(places: &BTreeMap<String, usize>) -> BTreeSet<usize> {
 /// Queues that messages are sent to, as the broker has them.
 async fn bound(context: &TestContext) -> Result<BTreeSet<String>> {
     let all = context.broker.definitions(&context.namespace).await?["bindings"].as_array().cloned().unwrap_or_default();
-    let of_ring = all.iter().filter(|binding| binding["source"] == "part.orders");
-    Ok(of_ring.filter_map(|binding| Some(binding["destination"].as_str()?.to_owned())).collect())
+    let of_hash_exchange = all.iter().filter(|binding| binding["source"] == "part.orders");
+    Ok(of_hash_exchange.filter_map(|binding| Some(binding["destination"].as_str()?.to_owned())).collect())
 }
 
 async fn is_bound(context: &TestContext, count: usize, limit: Duration) -> Result<Duration> {
@@ -107,10 +107,10 @@ async fn each_value_is_in_one_part_and_in_order() -> Result<()> {
         tapped["taps"] = json!([{"name": "audit", "queueRef": {"name": "audit"}}]);
         queues(context).create_ready("orders", tapped).await?;
         is_bound(context, 4, seconds(20)).await?;
-        let told = status(&queues(context).wait_ready("orders", seconds(20)).await?);
-        ensure!(told["sendAddress"] == "/exchanges/queue.orders" && told["address"].is_null(), "{told}");
+        let reported = status(&queues(context).wait_ready("orders", seconds(20)).await?);
+        ensure!(reported["sendAddress"] == "/exchanges/queue.orders" && reported["address"].is_null(), "{reported}");
         let addresses: Vec<&str> =
-            told["partitions"].as_array().into_iter().flatten().filter_map(|it| it["address"].as_str()).collect();
+            reported["partitions"].as_array().into_iter().flatten().filter_map(|it| it["address"].as_str()).collect();
         ensure!(
             addresses == ["/queues/part.orders.0", "/queues/part.orders.1", "/queues/part.orders.2", "/queues/part.orders.3"]
         );
@@ -270,7 +270,7 @@ async fn what_is_deleted_of_it_at_the_broker_is_put_back() -> Result<()> {
         let took = is_bound(context, 3, seconds(40)).await?;
         println!("a part is back in {took:?}");
 
-        // Somebody else's queue in the ring would take messages away.
+        // Somebody else's queue in the hash exchange would take messages away.
         queues(context).create_ready("other", json!({})).await?;
         let (status, answer) =
             context.broker.post(&format!("bindings/{host}/e/part.orders/q/other"), json!({"routing_key": "1"})).await?;
@@ -282,9 +282,9 @@ async fn what_is_deleted_of_it_at_the_broker_is_put_back() -> Result<()> {
         // The broker's events of what others add are not listened to: the next look at the whole virtual host finds it, each 60 s.
         wait_until("the strays are gone", seconds(90), async || {
             let all = context.broker.definitions(host).await?["bindings"].as_array().cloned().unwrap_or_default();
-            let mut of_ring: Vec<_> = all.iter().filter(|it| it["source"] == "part.orders").collect();
-            of_ring.retain(|it| it["routing_key"] == "1" && it["destination"] != "other");
-            Ok(of_ring.len() == 3 && all.iter().filter(|it| it["source"] == "part.orders").count() == 3)
+            let mut of_hash_exchange: Vec<_> = all.iter().filter(|it| it["source"] == "part.orders").collect();
+            of_hash_exchange.retain(|it| it["routing_key"] == "1" && it["destination"] != "other");
+            Ok(of_hash_exchange.len() == 3 && all.iter().filter(|it| it["source"] == "part.orders").count() == 3)
         })
         .await?;
         // The broker lists a binding a moment before it sends messages along it.
@@ -395,9 +395,9 @@ async fn i3_a_client_has_rights_to_all_parts_and_to_no_others() -> Result<()> {
 #[tokio::test]
 async fn dead_letters_of_all_parts_are_in_one_queue_and_go_back() -> Result<()> {
     with_test_context("parts-dead", async |context| {
-        let told = status(&queues(context).create_ready("orders", spec(3)).await?);
+        let reported = status(&queues(context).create_ready("orders", spec(3)).await?);
         is_bound(context, 3, seconds(20)).await?;
-        ensure!(told["partitions"].as_array().is_some_and(|parts| parts.len() == 3), "{told}");
+        ensure!(reported["partitions"].as_array().is_some_and(|parts| parts.len() == 3), "{reported}");
         send(context, orders("a", 1)).await?;
         // Not only there, but bound: what dies before that is kept by its part, and tried again after minutes.
         let bound = |queue: &Queue| condition(queue, "DeadLetterReady").is_some_and(|condition| condition["status"] == "True");

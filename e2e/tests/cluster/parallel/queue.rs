@@ -86,7 +86,7 @@ async fn a_mutable_field_reaches_the_broker() -> Result<()> {
 }
 
 #[tokio::test]
-async fn an_immutable_field_is_refused_and_the_way_round_is_told() -> Result<()> {
+async fn an_immutable_field_is_refused_and_the_way_round_is_reported() -> Result<()> {
     with_test_context("immutable", async |context| {
         context.create_ready("orders", json!({})).await?;
         for change in [json!({"type": "Classic"}), json!({"singleActiveConsumer": true}), json!({"brokerRef": {"name": "other"}})]

@@ -41,13 +41,13 @@ async fn i7_a_namespace_takes_no_more_than_its_limits() -> Result<()> {
         queues.create("d", on(json!({"maxBytes": "1Mi", "deletionPolicy": "Delete"}))).await?;
         let why = queues.wait_not_ready("d", "BrokerRefused").await?;
         ensure!(why.contains("limit"), "{why}");
-        let told = |broker: &entente_crds::Broker| {
+        let reports_usage = |broker: &entente_crds::Broker| {
             let namespaces = status(broker)["namespaces"].clone();
             let ours =
                 namespaces.as_array().and_then(|all| all.iter().find(|one| one["name"] == context.namespace.as_str()).cloned());
             ours.is_some_and(|ours| ours["queues"] == 7 && ours["bytes"] == 8 << 20 && ours["unboundedQueues"] == 0)
         };
-        brokers(&context.cluster).wait_state(BROKER, "says what the namespace takes", seconds(90), told).await?;
+        brokers(&context.cluster).wait_state(BROKER, "says what the namespace takes", seconds(90), reports_usage).await?;
         Ok(())
     })
     .await

@@ -245,7 +245,7 @@ async fn each_letter_goes_to_its_own_queue() -> Result<()> {
         let report = run(context, &Redrive::new("graves")).await??;
         ensure!(report.progress == Progress { moved: 20, without_queue: 20, ..Progress::default() }, "{report}");
         ensure!(ids(&take(context, "orders").await?) == (0..20).collect::<Vec<_>>());
-        // A queue that is not there is told before anything is touched.
+        // A queue that is not there is reported before anything is touched.
         let mut plan = Redrive::new("graves");
         plan.to = Target::Address(address::queue("nowhere"));
         let failed = run(context, &plan).await?.err().context("there is no such queue")?;

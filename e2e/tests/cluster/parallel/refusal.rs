@@ -69,7 +69,7 @@ async fn i2_a_virtual_host_of_others_is_left_alone() -> Result<()> {
 }
 
 #[tokio::test]
-async fn i3_absent_and_forbidden_brokers_are_told_alike() -> Result<()> {
+async fn i3_absent_and_forbidden_brokers_are_reported_alike() -> Result<()> {
     with_test_context("unusable", async |context| {
         // It need not run: what counts is that it exists and admits its own namespace alone.
         let shut = Broker::new("shut", serde_json::from_value(json!({}))?);

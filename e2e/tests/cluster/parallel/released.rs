@@ -145,8 +145,8 @@ impl Released {
         let is_it = |secret: &&Value| secret["metadata"]["name"] == name && secret["metadata"]["namespace"] == namespace;
         let mut secret = all.as_array().into_iter().flatten().find(is_it).with_context(|| format!("no Secret {name}"))?.clone();
         let tls = self.cluster.secrets(SYSTEM).get(&format!("{}-tls", self.cluster.broker)).await?;
-        let authority = tls.data.and_then(|mut data| data.remove("ca.crt")).context("the Broker has no ca.crt")?;
-        secret["stringData"]["ca.crt"] = json!(String::from_utf8(authority.0)?);
+        let ca_pem = tls.data.and_then(|mut data| data.remove("ca.crt")).context("the Broker has no ca.crt")?;
+        secret["stringData"]["ca.crt"] = json!(String::from_utf8(ca_pem.0)?);
         secret["metadata"]["ownerReferences"] =
             json!([{"apiVersion": "entente.dev/v1alpha1", "kind": "Client", "name": client, "uid": uid, "controller": true}]);
         let secret: Secret = serde_json::from_value(secret)?;

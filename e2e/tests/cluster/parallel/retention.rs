@@ -132,9 +132,9 @@ pub async fn nothing_is_left(context: &TestContext) -> Result<()> {
 
 pub async fn ready(context: &TestContext, name: &str, since: Instant) -> Result<Value> {
     let object = subscriptions(context).wait_ready(name, seconds(120)).await?;
-    let told = status(&object);
-    println!("{name} is Ready after {:.1} s, {} messages replayed", since.elapsed().as_secs_f64(), told["replayed"]);
-    Ok(told)
+    let reported = status(&object);
+    println!("{name} is Ready after {:.1} s, {} messages replayed", since.elapsed().as_secs_f64(), reported["replayed"]);
+    Ok(reported)
 }
 
 /// I1: whoever begins in the past gets each message once, however many are sent while it is replayed.
@@ -283,8 +283,12 @@ async fn a_replayed_message_is_as_its_sender_sent_it() -> Result<()> {
         ensure!(annotations.contains("x-opt-entente-offset") && !annotations.contains("x-stream-offset"), "{annotations}");
         receiver.close().await?;
         connection.close().await?;
-        let told = subscriptions(context).wait_ready("all", seconds(10)).await?;
-        ensure!(condition(&told, "Ready").is_some() && status(&told)["replayed"] == 1, "{}", status(&told));
+        let subscription = subscriptions(context).wait_ready("all", seconds(10)).await?;
+        ensure!(
+            condition(&subscription, "Ready").is_some() && status(&subscription)["replayed"] == 1,
+            "{}",
+            status(&subscription)
+        );
         Ok(())
     })
     .await

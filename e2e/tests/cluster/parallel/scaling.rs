@@ -97,7 +97,7 @@ async fn another_autoscaler_and_a_zero_by_hand_are_left_alone() -> Result<()> {
 }
 
 #[tokio::test]
-async fn a_target_that_is_not_there_is_told_and_found_later() -> Result<()> {
+async fn a_target_that_is_not_there_is_reported_and_found_later() -> Result<()> {
     with_test_context("target", async |context| {
         let scaling = json!({"minReplicas": 1, "maxReplicas": 3, "messagesPerReplica": 5});
         let consumers = Consumers::begin(context, scaling, "1s", 0).await?;
@@ -107,8 +107,11 @@ async fn a_target_that_is_not_there_is_told_and_found_later() -> Result<()> {
         ensure!(refused.contains("name a Deployment"), "{refused}");
         let patch = |name: &str| json!({"spec": {"scaling": {"targetRef": {"name": name}}}});
         consumers.queues.patch(WORK, patch("nobody")).await?;
-        let told = consumers.wait_held_back("TargetNotFound").await?;
-        ensure!(told["lastDecision"]["message"].as_str().is_some_and(|text| text.contains("Deployment/nobody")), "{told}");
+        let reported = consumers.wait_held_back("TargetNotFound").await?;
+        ensure!(
+            reported["lastDecision"]["message"].as_str().is_some_and(|text| text.contains("Deployment/nobody")),
+            "{reported}"
+        );
         consumers.queues.patch(WORK, patch(WORK)).await?;
         let back = async || Ok(consumers.scaling_status().await?["target"] == format!("Deployment/{WORK}"));
         wait_until("the target is found", seconds(30), back).await?;
@@ -134,12 +137,12 @@ async fn a_schedule_raises_the_fewest_while_it_is_on() -> Result<()> {
         let consumers = Consumers::begin(context, scaling, "100ms", 0).await?;
         let took = consumers.wait_replicas("as many as the schedule asks for", seconds(15), |replicas| replicas == 2).await?;
         println!("0 to 2 after {took:?}");
-        let told = async || {
-            let told = consumers.scaling_status().await?;
-            ensure!(told["schedule"] == "now" && told["lastDecision"]["objective"] == "Schedule", "{told}");
+        let has_schedule = async || {
+            let reported = consumers.scaling_status().await?;
+            ensure!(reported["schedule"] == "now" && reported["lastDecision"]["objective"] == "Schedule", "{reported}");
             Ok(true)
         };
-        wait_until("the schedule is told", seconds(15), told).await?;
+        wait_until("the schedule is told", seconds(15), has_schedule).await?;
         // The queue is idle all the time, and the other schedule is half a day away.
         tokio::time::sleep(seconds(3)).await;
         ensure!(consumers.replicas().await? == 2, "{}", consumers.scaling_status().await?);
@@ -147,8 +150,8 @@ async fn a_schedule_raises_the_fewest_while_it_is_on() -> Result<()> {
         let took = consumers.wait_replicas("nobody without it", seconds(15), |replicas| replicas == 0).await?;
         println!("2 to 0 after {took:?}: {}", consumers.scaling_status().await?);
         let gone = async || {
-            let told = consumers.scaling_status().await?;
-            ensure!(told["desiredReplicas"] == 0 && told.get("schedule").is_none(), "{told}");
+            let reported = consumers.scaling_status().await?;
+            ensure!(reported["desiredReplicas"] == 0 && reported.get("schedule").is_none(), "{reported}");
             Ok(true)
         };
         wait_until("no schedule is told any more", seconds(15), gone).await?;
@@ -157,15 +160,16 @@ async fn a_schedule_raises_the_fewest_while_it_is_on() -> Result<()> {
         let patch = json!({"spec": {"scaling": {"schedules": wrong}}});
         let dry = PatchParams { dry_run: true, ..PatchParams::default() };
         wait_until("the webhook refuses it", seconds(20), async || {
-            let told = consumers.queues.api.patch(WORK, &dry, &Patch::Merge(&patch)).await.err().context("admitted")?.to_string();
-            ensure!(told.contains("\"25\" is no hour") && told.contains("Mars/Base"), "{told}");
+            let error =
+                consumers.queues.api.patch(WORK, &dry, &Patch::Merge(&patch)).await.err().context("admitted")?.to_string();
+            ensure!(error.contains("\"25\" is no hour") && error.contains("Mars/Base"), "{error}");
             Ok(true)
         })
         .await?;
         context.without_admission().await?;
         consumers.queues.patch(WORK, patch).await?;
-        let told = consumers.queues.wait_not_ready(WORK, "Invalid").await?;
-        ensure!(told.contains("\"25\" is no hour") && told.contains("Mars/Base"), "{told}");
+        let error = consumers.queues.wait_not_ready(WORK, "Invalid").await?;
+        ensure!(error.contains("\"25\" is no hour") && error.contains("Mars/Base"), "{error}");
         Ok(())
     })
     .await
@@ -238,8 +242,8 @@ async fn refused_to_the_operator(context: &TestContext, pod: &str) -> Result<()>
         json!({"metadata": {"annotations": {"a": "b"}}}),
         json!({"metadata": {"finalizers": ["entente.dev/test"]}}),
     ] {
-        let told = patch(refused.clone()).await.err().with_context(|| format!("{refused} was allowed"))?.to_string();
-        ensure!(told.contains("the operator changes") || told.contains("the operator does not"), "{told}");
+        let error = patch(refused.clone()).await.err().with_context(|| format!("{refused} was allowed"))?.to_string();
+        ensure!(error.contains("the operator changes") || error.contains("the operator does not"), "{error}");
     }
     patch(json!({"metadata": {"annotations": {"controller.kubernetes.io/pod-deletion-cost": "1"}}})).await?;
     Ok(())

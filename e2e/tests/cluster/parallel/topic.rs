@@ -52,9 +52,9 @@ async fn each_subscription_gets_what_its_filter_matches() -> Result<()> {
                 spec["filter"] = filter;
             }
             let made = subscriptions(context).create_ready(name, spec).await?;
-            let told = status(&made);
-            ensure!(told["address"] == format!("/queues/{}", queue_of(context, name)), "{told}");
-            ensure!(told["virtualHost"] == context.namespace, "{told}");
+            let reported = status(&made);
+            ensure!(reported["address"] == format!("/queues/{}", queue_of(context, name)), "{reported}");
+            ensure!(reported["virtualHost"] == context.namespace, "{reported}");
         }
         topics(context)
             .wait_state("orders", "counts its Subscriptions", seconds(20), |topic| status(topic)["subscriptions"] == 4)
@@ -92,8 +92,8 @@ async fn what_nobody_subscribes_to_is_released_dropped_or_kept() -> Result<()> {
             let outcomes = send_to(&context.broker, &context.namespace, &to, vec![order(1, "NL", 1)]).await?;
             ensure!(outcomes == [expected.clone()], "{unrouted}: {outcomes:?}");
         }
-        let told = status(&topics.wait_ready("news", seconds(20)).await?);
-        ensure!(told["deadLetterAddress"] == "/queues/topic.news.dead", "{told}");
+        let reported = status(&topics.wait_ready("news", seconds(20)).await?);
+        ensure!(reported["deadLetterAddress"] == "/queues/topic.news.dead", "{reported}");
         ensure!(drain(&context.broker, &context.namespace, "topic.news.dead").await? == ["m1"]);
         ensure!(drain(&context.broker, &context.namespace, "entente.discard").await?.is_empty(), "what is discarded is kept");
         Ok(())
@@ -180,8 +180,8 @@ async fn i3_a_topic_of_another_namespace_needs_a_grant() -> Result<()> {
 
             let grant = json!({"spec": {"grants": [{"namespace": asker.namespace, "verbs": ["Receive"]}]}});
             topics(owner).patch("orders", grant).await?;
-            let told = status(&subscriptions(asker).wait_ready("mail", seconds(20)).await?);
-            ensure!(told["virtualHost"] == owner.namespace, "{told}");
+            let reported = status(&subscriptions(asker).wait_ready("mail", seconds(20)).await?);
+            ensure!(reported["virtualHost"] == owner.namespace, "{reported}");
             let to = address::exchange("topic.orders", "");
             send_to(&owner.broker, &owner.namespace, &to, vec![order(1, "NL", 1)]).await?;
             let queue = format!("subscription.{}.mail", asker.namespace);
@@ -277,16 +277,16 @@ async fn taps_of_a_queue_get_copies() -> Result<()> {
     with_test_context("taps", async |context| {
         let tap = |name: &str| json!({"name": name, "queueRef": {"name": name}});
         queues(context).create("orders", json!({"taps": [tap("audit")]})).await?;
-        let told = queues(context).wait_ready("orders", seconds(20)).await?;
-        let taps = condition(&told, "TapsReady").unwrap_or_default();
+        let tapped = queues(context).wait_ready("orders", seconds(20)).await?;
+        let taps = condition(&tapped, "TapsReady").unwrap_or_default();
         ensure!(taps["reason"] == "TapQueueMissing", "{taps}");
         queues(context).create_ready("audit", json!({})).await?;
-        let told = queues(context)
+        let tapped = queues(context)
             .wait_state("orders", "has its tap", seconds(20), |queue| {
                 condition(queue, "TapsReady").is_some_and(|taps| taps["status"] == "True")
             })
             .await?;
-        ensure!(status(&told)["sendAddress"] == "/exchanges/queue.orders", "{}", status(&told));
+        ensure!(status(&tapped)["sendAddress"] == "/exchanges/queue.orders", "{}", status(&tapped));
         send_to(&context.broker, &context.namespace, "/exchanges/queue.orders", vec![order(1, "NL", 1)]).await?;
         ensure!(drain(&context.broker, &context.namespace, "orders").await? == ["m1"]);
         ensure!(drain(&context.broker, &context.namespace, "audit").await? == ["m1"]);

@@ -12,7 +12,7 @@ use serde_json::json;
 
 use crate::parallel::admission::webhook_answers;
 
-/// I9: what nobody answers for is admitted, and told by its status when somebody is back.
+/// I9: what nobody answers for is admitted, and reported by its status when somebody is back.
 #[tokio::test]
 async fn i9_without_an_operator_nothing_is_held_up() -> Result<()> {
     with_test_context("unserved-hook", async |context| {

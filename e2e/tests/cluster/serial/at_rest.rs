@@ -18,21 +18,21 @@ fn rest() -> Duration {
     seconds(std::env::var("ENTENTE_E2E_REST").ok().and_then(|text| text.parse().ok()).unwrap_or(75))
 }
 
-/// Waits until the Broker's status speaks of the namespaces that there are, and of this one as it is: it is told within a minute.
-async fn uses_are_told(context: &TestContext) -> Result<()> {
+/// Waits until the Broker's status speaks of the namespaces that there are, and of this one as it is: it is reported within a minute.
+async fn uses_are_reported(context: &TestContext) -> Result<()> {
     let brokers: Objects<Broker> = Objects::of(&context.cluster, SYSTEM);
     wait_until("the Broker says what namespaces take", seconds(100), async || {
         // Those for dead letters come a moment after their Queues are Ready.
         let queues = context.broker.queue_names(&context.namespace).await?.len();
-        let told = status(&brokers.api.get("main").await?)["namespaces"].clone();
-        let told = told.as_array().cloned().unwrap_or_default();
+        let usages = status(&brokers.api.get("main").await?)["namespaces"].clone();
+        let usages = usages.as_array().cloned().unwrap_or_default();
         let mut all_there = true;
-        for one in &told {
+        for one in &usages {
             let name = one["name"].as_str().unwrap_or_default();
             all_there &= context.broker.get(&format!("vhosts/{name}")).await?.is_some();
         }
         let ours = |one: &serde_json::Value| one["name"] == context.namespace.as_str() && one["queues"] == queues;
-        Ok(queues == 2 * QUEUES && all_there && told.iter().any(ours))
+        Ok(queues == 2 * QUEUES && all_there && usages.iter().any(ours))
     })
     .await
     .map(drop)
@@ -62,12 +62,12 @@ async fn nothing_written(context: &TestContext, what: &str, during: impl AsyncFn
             println!("{what}: a node left the client Service meanwhile; once more");
             continue;
         }
-        return judge(context, what, &api, &broker).await;
+        return check_writes(context, what, &api, &broker).await;
     }
     Ok(())
 }
 
-async fn judge(context: &TestContext, what: &str, api: &[audit::Write], broker: &access_log::Mark) -> Result<()> {
+async fn check_writes(context: &TestContext, what: &str, api: &[audit::Write], broker: &access_log::Mark) -> Result<()> {
     let broker = access_log::writes_since(&context.cluster, broker).await?;
     let (declared, listening) = (broker.topology, broker.events_queue.len());
     println!(
@@ -91,7 +91,7 @@ async fn i6_nothing_is_written_at_rest_nor_by_a_restart() -> Result<()> {
         context.create_many("q", QUEUES / 2, &json!({"deletionPolicy": "Delete"})).await?;
         context.create_many("p", QUEUES / 2, &json!({"deletionPolicy": "Delete", "maxLength": 100})).await?;
         println!("{QUEUES} Queues Ready in {:?}", context.wait_all_ready(seconds(120)).await?);
-        uses_are_told(context).await?;
+        uses_are_reported(context).await?;
         settle(context).await?;
         let outcome = async {
             nothing_written(context, &format!("{QUEUES} Queues at rest for {:?}", rest()), async || {

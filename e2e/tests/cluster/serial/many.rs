@@ -11,7 +11,7 @@ const NAMESPACES: usize = 50;
 const REST: u64 = 30;
 /// How often it is counted anew while something of earlier tests is removed.
 const LEAVING: usize = 10;
-/// The operator looks at figures, nodes, users and virtual hosts: some thirty times a minute in all.
+/// The operator looks at metrics, nodes, users and virtual hosts: some thirty times a minute in all.
 const REQUESTS: usize = 40;
 
 #[tokio::test]

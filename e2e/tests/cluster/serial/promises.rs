@@ -39,8 +39,8 @@ fn time(version: &Value, field: &str) -> Result<Timestamp> {
 
 /// As if the clock had gone on by an hour while nobody looked: all that was recorded is an hour earlier.
 async fn an_hour_passes(context: &TestContext) -> Result<()> {
-    let mut told = status(&contracts(context).api.get(NAME).await?);
-    let versions = told["versions"].as_array_mut().context("no versions")?;
+    let mut reported = status(&contracts(context).api.get(NAME).await?);
+    let versions = reported["versions"].as_array_mut().context("no versions")?;
     for version in versions {
         for field in ["since", "activatedAt", "deprecatedAt", "sunsetAt", "watchedAt", "watchedSince"] {
             if version[field].is_string() {
@@ -48,7 +48,7 @@ async fn an_hour_passes(context: &TestContext) -> Result<()> {
             }
         }
     }
-    let patch = Patch::Merge(json!({"status": {"versions": told["versions"]}}));
+    let patch = Patch::Merge(json!({"status": {"versions": reported["versions"]}}));
     contracts(context).api.patch_status(NAME, &PatchParams::default(), &patch).await?;
     Ok(())
 }
@@ -84,10 +84,10 @@ async fn i9_a_clock_that_jumps_while_no_operator_runs_shortens_no_notice() -> Re
 async fn nothing_goes_back(context: &TestContext, old: &ServiceContract) -> Result<()> {
     let mut back = contracts(context).api.get(NAME).await?;
     back.spec = old.spec.clone();
-    let Err(told) = contracts(context).api.replace(NAME, &PostParams::default(), &back).await else {
+    let Err(error) = contracts(context).api.replace(NAME, &PostParams::default(), &back).await else {
         anyhow::bail!("v1 went back to Active")
     };
-    ensure!(told.to_string().contains("never back"), "{told}");
+    ensure!(error.to_string().contains("never back"), "{error}");
     back.spec.versions.retain(|version| version.name == "v1");
     ensure!(contracts(context).api.replace(NAME, &PostParams::default(), &back).await.is_err(), "v2 vanished");
     Ok(())

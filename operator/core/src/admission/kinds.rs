@@ -6,10 +6,10 @@ use entente_crds::{Broker, Client, Queue, Subscription, Topic};
 use serde::de::DeserializeOwned;
 use serde_json::Value;
 
-use crate::judgement::AdmissionResult;
+use crate::admission_result::AdmissionResult;
 use crate::{broker, client, queue, subscription, topic};
 
-/// Returns the resources that [`judge`] can validate.
+/// Returns the resources that [`validate_object`] can validate.
 pub fn plurals() -> [&'static str; 5] {
     ["brokers", "clients", "queues", "subscriptions", "topics"]
 }
@@ -20,11 +20,11 @@ pub fn plurals() -> [&'static str; 5] {
 pub fn validate_object(resource: &str, object: &Value) -> AdmissionResult {
     match resource {
         "queues" => validated(object, |queue: &Queue| {
-            let mut judgement = result_of(queue::validate::validate(queue).map_err(|error| (error.reason, error.message)));
+            let mut result = result_of(queue::validate::validate(queue).map_err(|error| (error.reason, error.message)));
             if queue.spec.type_ == QueueType::Classic && queue.spec.consumer_timeout.is_some() {
-                judgement.warn("consumerTimeout has no effect: RabbitMQ 4.3 does not apply it to queues of type Classic");
+                result.warn("consumerTimeout has no effect: RabbitMQ 4.3 does not apply it to queues of type Classic");
             }
-            judgement
+            result
         }),
         "topics" => validated(object, |topic: &Topic| {
             result_of(topic::validate::validate(topic).map_err(|error| (error.reason, error.message)))
@@ -46,14 +46,14 @@ fn validated<K: DeserializeOwned>(object: &Value, rules: impl FnOnce(&K) -> Admi
     K::deserialize(object).map_or_else(|_| AdmissionResult::default(), |object| rules(&object))
 }
 
-fn result_of<T>(result: Result<T, (&'static str, String)>) -> AdmissionResult {
-    let mut judgement = AdmissionResult::default();
-    match result {
+fn result_of<T>(validated: Result<T, (&'static str, String)>) -> AdmissionResult {
+    let mut result = AdmissionResult::default();
+    match validated {
         Ok(_) => {}
-        Err((reasons::NOT_SUPPORTED, message)) => judgement.warn(message),
-        Err((_, message)) => judgement.refuse(message),
+        Err((reasons::NOT_SUPPORTED, message)) => result.warn(message),
+        Err((_, message)) => result.refuse(message),
     }
-    judgement
+    result
 }
 
 #[cfg(test)]
@@ -89,7 +89,7 @@ mod tests {
     }
 
     #[test]
-    fn every_kind_is_judged_by_its_controllers_rules() {
+    fn every_kind_is_checked_by_its_controllers_rules() {
         for (resource, kind, spec, word) in [
             ("queues", "Queue", json!({"messageTTL": "soon"}), "messageTTL"),
             (
@@ -116,9 +116,9 @@ mod tests {
     /// apply its objects.
     #[test]
     fn what_is_not_served_yet_is_a_warning() {
-        let judgement = result_of::<()>(Err((reasons::NOT_SUPPORTED, "a field is not served yet".to_owned())));
-        assert!(judgement.is_admitted());
-        assert!(judgement.warnings()[0].contains("not served"), "{judgement:?}");
+        let result = result_of::<()>(Err((reasons::NOT_SUPPORTED, "a field is not served yet".to_owned())));
+        assert!(result.is_admitted());
+        assert!(result.warnings()[0].contains("not served"), "{result:?}");
     }
 
     #[test]

@@ -7,7 +7,7 @@ use super::arrival_rate::Average;
 
 /// Time constant of the average throughput, in seconds.
 const CONSTANT: f64 = 10.0;
-/// How long new replicas run before their gain is judged, in milliseconds.
+/// How long new replicas run before their gain is evaluated, in milliseconds.
 const SETTLE: i64 = 20_000;
 /// Time after which one more step up is tried, in milliseconds.
 const RETRY: i64 = 300_000;
@@ -15,12 +15,12 @@ const RETRY: i64 = 300_000;
 const LEAST_GAIN: f64 = 0.2;
 /// The downstream limit is over once the throughput grows by this factor without a step up.
 const RECOVERED: f64 = 1.25;
-/// Messages per second below which no step up is judged: with slow messages, the gain is chance.
+/// Messages per second below which no step up is evaluated: with slow messages, the gain is chance.
 const LEAST_THROUGHPUT: f64 = 2.0;
 /// Number of steps up without gain after which replicas are no longer raised.
 const FAILURES: u8 = 2;
 
-/// A step up whose gain is not judged yet.
+/// A step up whose gain is not evaluated yet.
 #[derive(Clone, Copy, Debug, PartialEq, Serialize, Deserialize)]
 #[serde(rename_all = "camelCase")]
 struct Trial {
@@ -102,7 +102,7 @@ impl Downstream {
 
     /// Starts to observe a step up from `ready` replicas.
     pub fn raised(&mut self, ready: u32) {
-        // Steps up before the new replicas are judged belong to the same trial.
+        // Steps up before the new replicas are evaluated belong to the same trial.
         if self.trial.is_none() && ready > 0 && self.throughput.get() >= LEAST_THROUGHPUT {
             self.trial = Some(Trial { replicas: ready, throughput: self.throughput.get(), settled: None });
         }
@@ -114,7 +114,7 @@ impl Downstream {
     }
 
     /// Returns whether the current throughput may be lower than the replicas could reach: a step up failed, or is not
-    /// judged yet.
+    /// evaluated yet.
     pub fn is_suspect(&self, ready: u32) -> bool {
         self.failures > 0 || self.trial.is_some_and(|trial| ready > trial.replicas)
     }

@@ -55,7 +55,7 @@ pub fn step(config: &Config, mut state: State, sample: &Sample, now: Timestamp) 
         (None, Some(counts)) => {
             let ledger =
                 if counts.is_lower_bound { state.ledger.at_least(state.time, backlog(counts)) } else { state.ledger.clone() };
-            // The service rate and the judged steps up come from the state before this sample. What this sample teaches
+            // The service rate and the evaluated steps up come from the state before this sample. What this sample teaches
             // counts from the next step on. Otherwise a higher backlog, which teaches, could request fewer replicas than
             // a lower one.
             let situation = Situation {

@@ -61,7 +61,7 @@ pub fn cookie(identity: Identity<'_>, cookie: &str) -> Secret {
 }
 
 /// Builds the Secret with the CA of a Broker.
-pub fn certificate_authority(identity: Identity<'_>, ca: &KeyPair) -> Secret {
+pub fn ca_secret(identity: Identity<'_>, ca: &KeyPair) -> Secret {
     secret(
         identity,
         names::ca_secret(identity.name),
@@ -119,7 +119,7 @@ mod tests {
         let serving = server_certificate(MAIN, &pair("server"), "ca cert");
         assert_eq!(text(&serving, "ca.crt").as_deref(), Some("ca cert"));
         assert!(serving.data.unwrap().values().all(|value| value.0 != b"ca key"));
-        assert_eq!(text(&certificate_authority(MAIN, &pair("ca")), "ca.key").as_deref(), Some("ca key"));
+        assert_eq!(text(&ca_secret(MAIN, &pair("ca")), "ca.key").as_deref(), Some("ca key"));
     }
 
     #[test]

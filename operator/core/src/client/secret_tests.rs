@@ -28,7 +28,7 @@ fn change(secret: &mut Secret, key: &str, value: &str) {
 }
 
 #[test]
-fn it_tells_how_to_connect_and_where_to_send() {
+fn the_secret_says_how_to_connect_and_where_to_send() {
     let secret = whole();
     assert_eq!(secret.type_.as_deref(), Some("servicebinding.io/amqp10"));
     let data = secret.data.unwrap();

@@ -8,7 +8,7 @@ use sha2::{Digest, Sha256};
 use super::compatibility::Comparer;
 use super::config_maps::{SchemaTexts, text};
 use super::schema_errors::Problem;
-use crate::judgement::cut;
+use crate::admission_result::cut;
 
 /// Maximum number of problems in a message. More would not fit.
 const MAX_PROBLEMS: usize = 3;

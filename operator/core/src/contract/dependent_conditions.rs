@@ -89,7 +89,7 @@ mod tests {
     }
 
     #[test]
-    fn a_deprecation_is_told_with_date_reason_successor_and_owner() {
+    fn a_deprecation_is_reported_with_date_reason_successor_and_owner() {
         let text = noticed(State::Deprecated).unwrap().text;
         for word in ["v1", "shop/orders", "2030-03-17T17:46:40Z", "v2 has amounts", "contractRef.version to v2", "Owner: orders"]
         {

@@ -97,7 +97,7 @@ fn what_the_owner_receives_is_not_led_on() {
 }
 
 #[test]
-fn drafts_are_nowhere_and_a_refusal_is_told() {
+fn drafts_are_nowhere_and_a_refusal_is_reported() {
     let mut contract = with(&[("v1", State::Draft, &[])]);
     contract.status.as_mut().unwrap().versions[0].message = Some("no".into());
     let settings = settings(&contract).unwrap();

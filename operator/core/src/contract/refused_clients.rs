@@ -148,7 +148,7 @@ mod tests {
     }
 
     #[test]
-    fn what_was_refused_tells_the_versions() {
+    fn what_was_refused_identifies_the_versions() {
         for (user, what, expected) in [
             ("billing.web.1", exchange("contract.orders.v1.placed"), vec!["v1"]),
             ("billing.web.1", exchange("contract.orders.v2.placed.out"), vec!["v2"]),

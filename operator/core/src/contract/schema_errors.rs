@@ -2,7 +2,7 @@
 
 use std::fmt::Write as _;
 
-use crate::judgement::AdmissionResult;
+use crate::admission_result::AdmissionResult;
 use entente_schemas::{Change, Effect, Format, Way};
 
 /// A problem that prevents the activation of a version.
@@ -16,11 +16,11 @@ pub enum Problem {
 }
 
 impl Problem {
-    /// Adds the problem to a judgement. An error refuses the request, an unavailable schema only causes a warning.
-    pub(super) fn add_to(&self, judgement: &mut AdmissionResult) {
+    /// Adds the problem to an admission result. An error refuses the request, an unavailable schema only causes a warning.
+    pub(super) fn add_to(&self, result: &mut AdmissionResult) {
         match self {
-            Self::Wrong(text) => judgement.refuse(text),
-            Self::Unavailable(text) => judgement.warn(text),
+            Self::Wrong(text) => result.refuse(text),
+            Self::Unavailable(text) => result.warn(text),
         }
     }
 

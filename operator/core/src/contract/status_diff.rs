@@ -82,7 +82,7 @@ mod tests {
     }
 
     #[test]
-    fn i6_time_alone_is_no_news_of_an_active_version() {
+    fn i6_time_alone_is_no_change_of_an_active_version() {
         assert!(!written(&status(State::Active, 10, 5), &status(State::Active, 100_000, 5)));
     }
 
@@ -96,7 +96,7 @@ mod tests {
     }
 
     #[test]
-    fn use_that_begins_or_ends_is_news_at_once_and_other_figures_later() {
+    fn use_that_begins_or_ends_is_written_at_once_and_other_counts_later() {
         let before = status(State::Active, 10, 5);
         assert!(written(&before, &status(State::Active, 11, 0)));
         assert!(!written(&before, &status(State::Active, 11, 6)));
@@ -104,7 +104,7 @@ mod tests {
     }
 
     #[test]
-    fn a_quiet_period_that_starts_anew_is_news() {
+    fn a_quiet_period_that_starts_anew_is_a_change() {
         let mut before = status(State::Sunset, 10, 0);
         before.quiet = Some(convert::text(SignedDuration::from_secs(5)));
         assert!(written(&before, &status(State::Sunset, 11, 0)));

@@ -16,7 +16,7 @@ use entente_crds::queue::Grow;
 
 use super::validate::{MAX_PARTITIONS, Partitioning, Settings};
 use crate::topology::desired::{Claim, Desired, Scope};
-use crate::topology::hash_exchange::Ring;
+use crate::topology::hash_exchange::HashExchange;
 use crate::topology::model::Binding;
 use crate::topology::names::{front_exchange, hash_exchange, partition_prefix, partition_queue};
 use crate::topology::observed::{ObservedQueue, ObservedVirtualHost};
@@ -28,9 +28,9 @@ pub fn names(queue: &str, count: usize) -> Vec<String> {
 }
 
 /// Returns the exchange that hashes, with the queues it distributes messages to.
-pub fn ring(queue: &str, partitions: &Partitioning) -> Ring {
+pub fn hash_exchange_of(queue: &str, partitions: &Partitioning) -> HashExchange {
     let Partitioning { count, by, grow } = partitions;
-    Ring {
+    HashExchange {
         exchange: hash_exchange(queue),
         property: by.clone(),
         queues: names(queue, *count),
@@ -40,13 +40,13 @@ pub fn ring(queue: &str, partitions: &Partitioning) -> Ring {
 
 /// Adds the exchange that hashes, and the binding to it from the exchange that Clients send to.
 pub fn add_hash_exchange(queue: &str, partitions: &Partitioning, usable: &mut Desired) {
-    let (source, ring) = (front_exchange(queue), ring(queue, partitions));
-    usable.exchanges.push(ring.declaration());
+    let (source, hash_exchange) = (front_exchange(queue), hash_exchange_of(queue, partitions));
+    usable.exchanges.push(hash_exchange.declaration());
     usable.claims.push(Claim {
         scope: Scope::RoutingKey { source: source.clone(), routing_key: queue.to_owned() },
-        bindings: vec![Binding::to_exchange(&source, &ring.exchange, queue)],
+        bindings: vec![Binding::to_exchange(&source, &hash_exchange.exchange, queue)],
     });
-    usable.rings.push(ring);
+    usable.hash_exchanges.push(hash_exchange);
 }
 
 /// Returns the queues that another value of `spec.partitions` created, and whose messages would be stranded with this one.

@@ -9,7 +9,7 @@ use super::status::{clear_location, dead_letter_condition, set_counts, taps_cond
 use super::validate::{Partitioning, Settings};
 use crate::conditions::{self, Status};
 use crate::resource::BrokerView;
-use crate::topology::hash_exchange::{Joining, Ring};
+use crate::topology::hash_exchange::{HashExchange, Joining};
 use crate::topology::names::{dead_letter_queue, exchange_address, front_exchange, queue_address};
 use crate::topology::observed::{ObservedQueue, ObservedVirtualHost};
 
@@ -24,7 +24,7 @@ pub(super) fn ready_message(view: Option<BrokerView<'_, Settings>>) -> &'static 
 
 /// Returns the partitions that wait and get no messages yet.
 fn joining(settings: &Settings, observed: &ObservedVirtualHost) -> Option<Joining> {
-    partitions::ring(&settings.name, settings.partitions.as_ref()?).joining(observed)
+    partitions::hash_exchange_of(&settings.name, settings.partitions.as_ref()?).joining(observed)
 }
 
 /// Sets the addresses, states and counts of the partitions. The broker has no queue of the Queue's own name.
@@ -36,15 +36,15 @@ pub(super) fn set_partitions(
     now: Timestamp,
 ) {
     let name = &settings.name;
-    let (dead, ring) = (dead_letter_queue(name), partitions::ring(name, partitions));
+    let (dead, hash_exchange) = (dead_letter_queue(name), partitions::hash_exchange_of(name, partitions));
     let last_backlog = status.backlog.take();
     clear_location(status);
     let existing = partitions::existing(name, observed);
     status.partitions =
-        existing.iter().map(|(name, queue)| partition_status(name, queue, ring.is_bound(name, observed))).collect();
+        existing.iter().map(|(name, queue)| partition_status(name, queue, hash_exchange.is_bound(name, observed))).collect();
     status.send_address = observed.exchanges.contains_key(&front_exchange(name)).then(|| exchange_address(&front_exchange(name)));
     status.dead_letter_address = observed.queues.contains_key(&dead).then(|| queue_address(&dead));
-    partitions_condition(status, &ring, observed, now);
+    partitions_condition(status, &hash_exchange, observed, now);
     dead_letter_condition(status, settings, observed, now);
     taps_condition(status, settings, observed, now);
     if existing.is_empty() {
@@ -71,9 +71,10 @@ fn partition_status(name: &str, queue: &ObservedQueue, joined: bool) -> Part {
     }
 }
 
-fn partitions_condition(status: &mut QueueStatus, ring: &Ring, observed: &ObservedVirtualHost, now: Timestamp) {
-    let (count, joined_count) = (ring.queues.len(), ring.queues.iter().filter(|queue| ring.is_bound(queue, observed)).count());
-    let (holds, reason, message) = match ring.joining(observed) {
+fn partitions_condition(status: &mut QueueStatus, hash_exchange: &HashExchange, observed: &ObservedVirtualHost, now: Timestamp) {
+    let (count, joined_count) =
+        (hash_exchange.queues.len(), hash_exchange.queues.iter().filter(|queue| hash_exchange.is_bound(queue, observed)).count());
+    let (holds, reason, message) = match hash_exchange.joining(observed) {
         None if joined_count == count => (Status::True, reasons::READY, format!("messages go to {count} parts")),
         None => (
             Status::False,

@@ -1,6 +1,6 @@
 //! Broker objects that a Kubernetes object needs, and the bindings that it owns.
 
-use super::hash_exchange::Ring;
+use super::hash_exchange::HashExchange;
 use super::model::{Binding, ExchangeDeclaration, Policy, QueueDeclaration};
 use super::observed::ObservedVirtualHost;
 
@@ -17,7 +17,7 @@ pub struct Desired {
     /// Sets of bindings that this object owns.
     pub claims: Vec<Claim>,
     /// Consistent-hash exchanges with their queues. The object owns their bindings too.
-    pub rings: Vec<Ring>,
+    pub hash_exchanges: Vec<HashExchange>,
     /// Queues whose existence is a conflict: their messages would be stranded. They are not deleted.
     pub stranded_queues: Vec<String>,
     /// Queues of this object that are no longer needed. They are deleted only when empty.

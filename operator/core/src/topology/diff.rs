@@ -26,7 +26,7 @@ pub fn diff(desired: &Desired, observed: &ObservedVirtualHost) -> Result<Plan, C
         policies,
         absent_policies: no_policies,
         claims,
-        rings,
+        hash_exchanges,
         stranded_queues: stranded,
         surplus_queues,
         surplus_exchanges,
@@ -68,9 +68,9 @@ pub fn diff(desired: &Desired, observed: &ObservedVirtualHost) -> Result<Plan, C
     plan.step(dead_letters);
     plan.step(others);
     // The bindings of hash exchanges come before the bindings that lead to these exchanges.
-    for ring in rings {
-        plan.steps.extend(ring.plan_bindings(observed).steps);
-        rest.extend(ring.unbind_actions(observed));
+    for hash_exchange in hash_exchanges {
+        plan.steps.extend(hash_exchange.plan_bindings(observed).steps);
+        rest.extend(hash_exchange.unbind_actions(observed));
     }
     plan.step(binds);
     rest.extend(

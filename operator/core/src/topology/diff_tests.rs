@@ -197,7 +197,7 @@ fn any_desired() -> impl Strategy<Value = Desired> {
                     bindings: filters.iter().map(|(_, to, filter)| filtered("w", to, &format!("tap.{to}"), filter)).collect(),
                 }])
                 .collect(),
-            rings: Vec::new(),
+            hash_exchanges: Vec::new(),
             stranded_queues: Vec::new(),
             surplus_queues: Vec::new(),
             surplus_exchanges: Vec::new(),

@@ -20,8 +20,8 @@ const WEIGHT: &str = "1";
 
 /// Consistent-hash exchange and the queues it distributes messages to.
 #[derive(Clone, Debug, PartialEq, Eq)]
-pub struct Ring {
-    /// Name of the exchange. The ring owns all bindings from it.
+pub struct HashExchange {
+    /// Name of the exchange. All bindings from it are claimed.
     pub exchange: String,
     /// Name of the property whose value is hashed.
     pub property: String,
@@ -31,7 +31,7 @@ pub struct Ring {
     pub grow_at_once: bool,
 }
 
-/// Queues of a ring that wait to be bound and get no messages yet.
+/// Queues of a hash exchange that wait to be bound and get no messages yet.
 #[derive(Clone, Debug, PartialEq)]
 pub struct Joining {
     /// Number of queues that are bound.
@@ -44,7 +44,7 @@ pub struct Joining {
     pub plan: Plan,
 }
 
-impl Ring {
+impl HashExchange {
     /// Returns the declaration of the exchange.
     pub fn declaration(&self) -> ExchangeDeclaration {
         let arguments = Arguments::from([(HASH_HEADER.to_owned(), self.property.clone().into())]);
@@ -76,7 +76,7 @@ impl Ring {
         if self.has_to_wait(observed) { Plan::default() } else { in_order(self.missing(observed)) }
     }
 
-    /// Returns the actions that remove all bindings that do not belong to the ring: they would take messages away from its
+    /// Returns the actions that remove all bindings that do not belong to the hash exchange: they would take messages away from its
     /// queues.
     ///
     /// A second binding of a queue makes RabbitMQ forget both bindings, although it still lists the first one. So both are

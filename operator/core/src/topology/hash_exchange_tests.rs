@@ -5,17 +5,17 @@ use super::*;
 use crate::topology::desired::Desired;
 use crate::topology::diff::diff;
 
-fn ring(count: usize, at_once: bool) -> Ring {
+fn hash_exchange(count: usize, at_once: bool) -> HashExchange {
     let queues = (0..count).map(|number| format!("part.q.{number}")).collect();
-    Ring { exchange: "part.q".into(), property: "customer".into(), queues, grow_at_once: at_once }
+    HashExchange { exchange: "part.q".into(), property: "customer".into(), queues, grow_at_once: at_once }
 }
 
-fn desired(ring: &Ring) -> Desired {
+fn desired(hash_exchange: &HashExchange) -> Desired {
     let queue = |name: &String| QueueDeclaration { name: name.clone(), kind: QueueKind::Quorum, arguments: Arguments::new() };
     Desired {
-        exchanges: vec![ring.declaration()],
-        queues: ring.queues.iter().map(queue).collect(),
-        rings: vec![ring.clone()],
+        exchanges: vec![hash_exchange.declaration()],
+        queues: hash_exchange.queues.iter().map(queue).collect(),
+        hash_exchanges: vec![hash_exchange.clone()],
         ..Desired::default()
     }
 }
@@ -29,7 +29,7 @@ fn apply(plan: &Plan, observed: &mut ObservedVirtualHost) {
 
 fn made(count: usize) -> ObservedVirtualHost {
     let mut observed = ObservedVirtualHost::default();
-    apply(&diff(&desired(&ring(count, false)), &observed.clone()).unwrap(), &mut observed);
+    apply(&diff(&desired(&hash_exchange(count, false)), &observed.clone()).unwrap(), &mut observed);
     observed
 }
 
@@ -43,7 +43,7 @@ fn bound(observed: &ObservedVirtualHost) -> usize {
 
 #[test]
 fn the_exchange_hashes_by_the_property() {
-    let ExchangeDeclaration { name, kind, arguments } = ring(2, false).declaration();
+    let ExchangeDeclaration { name, kind, arguments } = hash_exchange(2, false).declaration();
     assert_eq!(
         (name.as_str(), kind.as_str(), arguments["hash-header"].as_str()),
         ("part.q", "x-consistent-hash", Some("customer"))
@@ -51,20 +51,20 @@ fn the_exchange_hashes_by_the_property() {
 }
 
 #[test]
-fn a_new_ring_is_bound_in_order_and_with_equal_weight() {
-    let plan = diff(&desired(&ring(3, false)), &ObservedVirtualHost::default()).unwrap();
+fn a_new_hash_exchange_is_bound_in_order_and_with_equal_weight() {
+    let plan = diff(&desired(&hash_exchange(3, false)), &ObservedVirtualHost::default()).unwrap();
     let words: Vec<Vec<String>> = plan.steps.iter().skip(1).map(|step| step.iter().map(ToString::to_string).collect()).collect();
     assert_eq!(
         words,
         [["bind part.q to part.q.0 by \"1\""], ["bind part.q to part.q.1 by \"1\""], ["bind part.q to part.q.2 by \"1\""],]
     );
-    assert_eq!(ring(3, false).joining(&made(3)), None);
+    assert_eq!(hash_exchange(3, false).joining(&made(3)), None);
 }
 
 #[test]
 fn a_further_queue_is_made_at_once_and_joins_when_all_are_empty() {
     let mut observed = made(2);
-    let grown = ring(4, false);
+    let grown = hash_exchange(4, false);
     fill("part.q.1", Some(Counts { ready: 3, unacknowledged: 1, consumers: 1, ..Counts::default() }), &mut observed);
     apply(&diff(&desired(&grown), &observed.clone()).unwrap(), &mut observed);
     assert_eq!((observed.queues.len(), bound(&observed)), (4, 2));
@@ -79,34 +79,34 @@ fn a_further_queue_is_made_at_once_and_joins_when_all_are_empty() {
 #[test]
 fn i5_a_count_that_is_not_known_is_not_zero() {
     let mut observed = made(2);
-    assert_eq!(ring(3, false).joining(&observed).unwrap().remaining_messages, None, "the third is not there yet");
-    apply(&diff(&desired(&ring(3, false)), &observed.clone()).unwrap(), &mut observed);
-    assert_eq!(ring(3, false).joining(&observed).unwrap().remaining_messages, Some(0));
+    assert_eq!(hash_exchange(3, false).joining(&observed).unwrap().remaining_messages, None, "the third is not there yet");
+    apply(&diff(&desired(&hash_exchange(3, false)), &observed.clone()).unwrap(), &mut observed);
+    assert_eq!(hash_exchange(3, false).joining(&observed).unwrap().remaining_messages, Some(0));
     fill("part.q.0", None, &mut observed);
-    assert_eq!(ring(3, false).joining(&observed).unwrap().remaining_messages, None);
+    assert_eq!(hash_exchange(3, false).joining(&observed).unwrap().remaining_messages, None);
 }
 
 #[test]
 fn at_once_waits_for_nothing() {
     let mut observed = made(2);
     fill("part.q.0", Some(Counts { ready: 3, ..Counts::default() }), &mut observed);
-    assert_eq!(ring(3, true).joining(&observed), None);
-    apply(&diff(&desired(&ring(3, true)), &observed.clone()).unwrap(), &mut observed);
+    assert_eq!(hash_exchange(3, true).joining(&observed), None);
+    apply(&diff(&desired(&hash_exchange(3, true)), &observed.clone()).unwrap(), &mut observed);
     assert_eq!(bound(&observed), 3);
 }
 
 #[test]
-fn i1_a_ring_without_bindings_is_bound_whatever_waits() {
+fn i1_a_hash_exchange_without_bindings_is_bound_whatever_waits() {
     let mut observed = made(3);
     fill("part.q.0", Some(Counts { ready: 3, ..Counts::default() }), &mut observed);
     observed.apply(&Action::DeleteExchange { name: "part.q".into() });
-    let plan = diff(&desired(&ring(3, false)), &observed).unwrap();
+    let plan = diff(&desired(&hash_exchange(3, false)), &observed).unwrap();
     apply(&plan, &mut observed);
     assert_eq!(bound(&observed), 3);
 }
 
 #[test]
-fn other_bindings_of_the_ring_are_removed() {
+fn other_bindings_of_the_hash_exchange_are_removed() {
     let mut observed = made(2);
     for stray in [
         Binding::new("part.q", "part.q.0", "7"),
@@ -115,23 +115,23 @@ fn other_bindings_of_the_ring_are_removed() {
     ] {
         observed.apply(&Action::Bind(stray));
     }
-    apply(&diff(&desired(&ring(2, false)), &observed.clone()).unwrap(), &mut observed);
+    apply(&diff(&desired(&hash_exchange(2, false)), &observed.clone()).unwrap(), &mut observed);
     // RabbitMQ forgot the queue that had two bindings.
     assert_eq!(bound(&observed), 1);
-    apply(&ring(2, false).joining(&observed).unwrap().plan, &mut observed);
+    apply(&hash_exchange(2, false).joining(&observed).unwrap().plan, &mut observed);
     assert_eq!(observed, made(2));
 }
 
 proptest! {
-    /// I6: after any growth, drift and emptiness, the result is the declared ring, and then nothing is left to do.
+    /// I6: after any growth, drift and emptiness, the result is the declared hash exchange, and then nothing is left to do.
     #[test]
-    fn i6_a_ring_settles(first in 2usize..6, more in 0usize..4, lost in 0usize..8, messages in 0i64..2) {
+    fn i6_a_hash_exchange_settles(first in 2usize..6, more in 0usize..4, lost in 0usize..8, messages in 0i64..2) {
         let mut observed = made(first);
         observed.apply(&Action::DeleteQueue { name: format!("part.q.{lost}") });
         if observed.queues.contains_key("part.q.0") {
             fill("part.q.0", Some(Counts { ready: messages, ..Counts::default() }), &mut observed);
         }
-        let grown = ring(first + more, false);
+        let grown = hash_exchange(first + more, false);
         apply(&diff(&desired(&grown), &observed.clone()).unwrap(), &mut observed);
         prop_assert!(diff(&desired(&grown), &observed).unwrap().is_empty());
         if let Some(joining) = grown.joining(&observed) {

@@ -72,7 +72,7 @@ mod tests {
     }
 
     #[test]
-    fn what_is_refused_is_told() {
+    fn what_is_refused_is_reported() {
         let kept = ["dead", "orders.dead", "topic.t.x", "subscription.n.s", "part.q.0", "contract.a", "queue.q", "entente.x"];
         for name in kept.into_iter().chain(["amq.gen-1", "mqtt-subscription-a", "topic.t.dead", "tap.audit"]) {
             assert!(why_refused(name).is_some_and(|why| why.contains("keeps for itself")), "{name}");

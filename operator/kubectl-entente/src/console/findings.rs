@@ -1,4 +1,4 @@
-//! What needs attention in an object, judged as `kubectl entente status` does.
+//! What needs attention in an object, evaluated as `kubectl entente status` does.
 
 use serde::de::DeserializeOwned;
 use serde_json::{Value, json};

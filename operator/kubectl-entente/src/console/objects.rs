@@ -77,7 +77,7 @@ impl Objects {
         Self { state: Mutex::new(state), version: watch::Sender::new(0) }
     }
 
-    /// Returns a receiver that is told of every change.
+    /// Returns a receiver that is notified of every change.
     pub fn subscribe(&self) -> watch::Receiver<u64> {
         self.version.subscribe()
     }
@@ -144,7 +144,7 @@ impl Objects {
         self.state.lock().unwrap_or_else(PoisonError::into_inner)
     }
 
-    /// Tells readers if the change was one.
+    /// Notifies readers if something changed.
     fn change(&self, change: impl FnOnce(&mut State) -> bool) {
         let mut state = self.state();
         if change(&mut state) {

@@ -60,7 +60,7 @@ struct Reader {
     kind: &'static str,
     resource: ApiResource,
     objects: Arc<Objects>,
-    /// Tells that the API server answers again.
+    /// Records that the API server answers again.
     reconnected: Receiver<()>,
 }
 
@@ -77,8 +77,8 @@ impl Reader {
             None => Api::all_with(self.client.clone(), &self.resource),
         };
         let (objects, kind) = (Arc::clone(&self.objects), self.kind);
-        let tell = |state, message| objects.set_kind(kind, KindState { state, namespace: namespace.clone(), message });
-        tell(Reading::Begun, None);
+        let set_state = |state, message| objects.set_kind(kind, KindState { state, namespace: namespace.clone(), message });
+        set_state(Reading::Begun, None);
         let start = || watch(api.clone(), watcher::Config::default()).default_backoff().boxed();
         let mut events = start();
         let mut listed = BTreeSet::new();
@@ -100,13 +100,13 @@ impl Reader {
                 Ok(Event::InitDone) => {
                     self.objects.keep_only(self.kind, &listed);
                     listed.clear();
-                    tell(Reading::Current, None);
+                    set_state(Reading::Current, None);
                 }
                 Ok(Event::Apply(object)) => drop(self.set(object)),
                 Ok(Event::Delete(object)) => self.objects.remove(&self.key(&object)),
                 Err(error) => {
                     if let Some(message) = refusal(self.kind, &self.resource.plural, namespace.as_deref(), &error) {
-                        tell(Reading::Refused, Some(message));
+                        set_state(Reading::Refused, Some(message));
                     }
                 }
             }

@@ -61,7 +61,7 @@ enum Line {
 }
 
 #[derive(Deserialize)]
-struct Refusal {
+struct ErrorBody {
     error: String,
 }
 
@@ -157,7 +157,7 @@ impl<'a> Look<'a> {
             return Ok(response);
         }
         let status = response.status();
-        match serde_json::from_slice::<Refusal>(&response.bytes().await?) {
+        match serde_json::from_slice::<ErrorBody>(&response.bytes().await?) {
             Ok(refusal) => bail!("the broker refuses: {}", refusal.error),
             Err(_) => bail!("the broker answers with status {status}"),
         }

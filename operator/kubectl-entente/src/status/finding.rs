@@ -288,7 +288,7 @@ mod tests {
     }
 
     #[test]
-    fn a_change_that_nobody_processed_is_told_unless_the_object_is_paused() {
+    fn a_change_that_nobody_processed_is_reported_unless_the_object_is_paused() {
         let changed = |conditions| ObservedObject { observed_generation: Some(1), ..observed(conditions) };
         assert_eq!(levels(&changed(&[])), [(Level::Working, "NotProcessed".to_owned())]);
         assert_eq!(levels(&changed(&[("Reconciling", "False", "Paused")])), [(Level::Attention, "Paused".to_owned())]);

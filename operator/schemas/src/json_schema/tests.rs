@@ -128,7 +128,7 @@ fn words_are_taken_by_the_rules_of_their_document() {
 
 /// The result must not depend on which of two equal parts was read first, or on whether one of them is the root.
 #[test]
-fn a_part_that_stands_several_times_is_judged_where_it_stands() {
+fn a_part_that_stands_several_times_is_checked_where_it_stands() {
     let part = r#"{"type": "object", "properties": {"n": {"type": "integer", "minimum": 1}}, "required": ["n"]}"#;
     let old = object(&format!(r#""a": {part}, "b": {part}, "c": {{"items": {part}}}"#));
     let tighter = part.replace("\"minimum\": 1", "\"minimum\": 2");

@@ -14,9 +14,9 @@ use axum::http::{Request as HttpRequest, StatusCode};
 use axum::response::{IntoResponse, Response};
 use axum::routing::post;
 use entente_core::admission;
+use entente_core::admission_result::AdmissionResult;
 use entente_core::contract::compatibility::MayContinue;
 use entente_core::contract::review as contract_review;
-use entente_core::judgement::AdmissionResult;
 use entente_crds::ServiceContract;
 use jiff::Timestamp;
 use k8s_openapi::api::core::v1::Secret;
@@ -108,14 +108,14 @@ async fn admit(State(state): State<AppState>, request: HttpRequest<Body>) -> Res
     let parsed = tokio::task::spawn_blocking(move || (serde_json::from_slice::<Review>(&body), memory)).await;
     let Ok((Ok(Review { request }), memory)) = parsed else { return StatusCode::BAD_REQUEST.into_response() };
     let (uid, operation, resource) = (request.uid.clone(), request.operation, label(&request.resource.resource));
-    let (judgement, outcome) = match review_in_time(arrived, review(&state, request, memory)).await {
-        Some(judgement) if judgement.is_admitted() => (judgement, "admitted"),
-        Some(judgement) => (judgement, "refused"),
+    let (result, outcome) = match review_in_time(arrived, review(&state, request, memory)).await {
+        Some(result) if result.is_admitted() => (result, "admitted"),
+        Some(result) => (result, "refused"),
         None => (admit_unchecked(), "unchecked"),
     };
     state.metrics.admissions.get_or_create(&ReviewLabels { resource, outcome }).inc();
     state.metrics.admission_seconds.observe(arrived.elapsed().as_secs_f64());
-    ([(CONTENT_TYPE, "application/json")], response::review(&uid, operation, &judgement).to_string()).into_response()
+    ([(CONTENT_TYPE, "application/json")], response::review(&uid, operation, &result).to_string()).into_response()
 }
 
 fn length(request: &HttpRequest<Body>) -> Option<u64> {
@@ -142,12 +142,12 @@ async fn review(state: &AppState, request: Request, memory: OwnedSemaphorePermit
     // until its end, so that late reviews do not accumulate.
     let work = move || {
         let _permits = (memory, turn);
-        judge(&request, context, Timestamp::now(), &|| Instant::now() < deadline)
+        validate(&request, context, Timestamp::now(), &|| Instant::now() < deadline)
     };
     tokio::task::spawn_blocking(work).await.ok()
 }
 
-fn judge(request: &Request, context: Context, now: Timestamp, go_on: &MayContinue<'_>) -> AdmissionResult {
+fn validate(request: &Request, context: Context, now: Timestamp, go_on: &MayContinue<'_>) -> AdmissionResult {
     let Context { kept, is_terminating, bound } = context;
     let contract = |value| ServiceContract::deserialize(value).ok();
     match (request.resource.resource.as_str(), request.operation) {
@@ -162,11 +162,11 @@ fn judge(request: &Request, context: Context, now: Timestamp, go_on: &MayContinu
         }
         (_, Operation::Delete) => AdmissionResult::default(),
         (resource, _) => {
-            let mut judgement = admission::validate_object(resource, &request.object);
+            let mut result = admission::validate_object(resource, &request.object);
             for (contract, version) in bound {
-                judgement.add(contract_review::binding::judge(&contract, &version));
+                result.add(contract_review::binding::validate(&contract, &version));
             }
-            judgement
+            result
         }
     }
 }

@@ -2,7 +2,7 @@
 
 use std::time::{Duration, Instant};
 
-use entente_core::judgement::AdmissionResult;
+use entente_core::admission_result::AdmissionResult;
 
 /// Time limit from the arrival of a request to the answer. The limit is below the webhook's `timeoutSeconds` (chart value
 /// `admission.timeoutSeconds`), so that the warning still reaches the user.
@@ -19,9 +19,9 @@ pub async fn review_in_time(arrived: Instant, review: impl Future<Output = Optio
 
 /// Admits an object without a check, and warns the user. A missing review is not the user's fault.
 pub fn admit_unchecked() -> AdmissionResult {
-    let mut judgement = AdmissionResult::default();
-    judgement.warn(UNCHECKED_WARNING);
-    judgement
+    let mut result = AdmissionResult::default();
+    result.warn(UNCHECKED_WARNING);
+    result
 }
 
 #[cfg(test)]
@@ -33,7 +33,7 @@ mod tests {
         let late = Instant::now().checked_sub(REVIEW_TIMEOUT).unwrap();
         assert!(review_in_time(late, std::future::pending()).await.is_none());
         assert!(review_in_time(Instant::now(), async { Some(AdmissionResult::default()) }).await.is_some());
-        let judgement = admit_unchecked();
-        assert!(judgement.is_admitted() && judgement.warnings().len() == 1);
+        let result = admit_unchecked();
+        assert!(result.is_admitted() && result.warnings().len() == 1);
     }
 }

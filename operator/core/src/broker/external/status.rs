@@ -54,7 +54,7 @@ pub fn next(before: &BrokerStatus, broker: &Broker, probe: ProbeOutcome<'_>, now
             conditions::set(&mut after.conditions, type_, status, reason, message, generation, now);
         };
         set(types::READY, ready(broker, probe));
-        // Entente does not judge how the nodes of an external RabbitMQ form a cluster, so `ClusterFormed` is not set.
+        // Entente does not check how the nodes of an external RabbitMQ form a cluster, so `ClusterFormed` is not set.
         match probe {
             ProbeOutcome::Answered(answer) => {
                 set(types::QUORUM_SAFE, quorum_safe(answer));

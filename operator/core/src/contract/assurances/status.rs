@@ -188,7 +188,7 @@ mod tests {
     }
 
     #[test]
-    fn targets_are_told_with_what_was_seen() {
+    fn targets_are_reported_with_what_was_seen() {
         let good = measure(&seen(1_000, 20, 5), 60);
         assert_eq!(measured(good.availability.as_ref()), json!(["99", "99.50", true]));
         assert_eq!(good.error_budget.as_deref(), Some("50"));
@@ -205,7 +205,7 @@ mod tests {
     }
 
     #[test]
-    fn a_failure_that_lasts_and_what_it_lost_are_told_while_it_lasts() {
+    fn a_failure_that_lasts_and_what_it_lost_are_reported_while_it_lasts() {
         let mut lasting = seen(10, 1, 0);
         lasting.failing = Some(secs(12));
         assert_eq!(measured(measure(&lasting, 0).rto.as_ref()), json!(["10s", "12s", false]));

@@ -85,7 +85,7 @@ mod tests {
     }
 
     #[test]
-    fn what_cannot_be_is_refused_with_the_field_and_the_mend() {
+    fn what_cannot_be_is_refused_with_the_field_and_the_fix() {
         for (brownouts, words) in [
             (json!([{"beforeSunset": "1h", "lasts": "2h"}]), "must end before sunset"),
             (json!([{"beforeSunset": "1h", "lasts": "0s"}]), "last a second"),

@@ -214,7 +214,7 @@ fn orders(world: &World) -> (ServiceContract, Reference) {
 }
 
 #[test]
-fn dependents_are_told_before_and_while() {
+fn dependents_are_notified_before_and_while() {
     let mut world = World::new();
     let (contract, reference) = orders(&world);
     let mut conditions = Vec::new();

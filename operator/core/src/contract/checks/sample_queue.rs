@@ -178,7 +178,7 @@ mod tests {
     }
 
     #[test]
-    fn an_exchange_tells_version_and_operation() {
+    fn an_exchange_identifies_version_and_operation() {
         assert_eq!(version_and_operation("orders", "contract.orders.v1.placed"), Some(key("v1", "placed")));
         for other in ["contract.order.v1.placed", "contract.orders.v1.placed.out", "topic.orders", ""] {
             assert_eq!(version_and_operation("orders", other), None, "{other}");

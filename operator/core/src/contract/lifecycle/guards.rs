@@ -2,12 +2,12 @@
 
 use jiff::Timestamp;
 
-use super::model::{Context, Desired, DesiredState, Record, Refusal, State, Use, Wait};
+use super::model::{Context, Desired, DesiredState, Record, State, TransitionError, Use, Wait};
 
 /// The reason why a version keeps its state.
 #[derive(Debug, PartialEq, Eq)]
 pub enum Blocked {
-    Refused(Refusal),
+    Refused(TransitionError),
     Waits(Wait),
 }
 
@@ -23,16 +23,16 @@ pub fn next(desired: &Desired, record: &Record, context: &Context, now: Timestam
         (State::Active, To::Deprecated) => deprecate(desired, context, now),
         (State::Deprecated, To::Deprecated | To::Retired) => sunset(record, now),
         (State::Sunset, To::Retired) => retire(record, context),
-        (from, to) => Err(Blocked::Refused(Refusal::InvalidTransition { from, to })),
+        (from, to) => Err(Blocked::Refused(TransitionError::InvalidTransition { from, to })),
     }
 }
 
 fn activate(context: &Context) -> Result<Option<State>, Blocked> {
     if let Some(problem) = &context.schema_problem {
-        return Err(Blocked::Refused(Refusal::Schema(problem.clone())));
+        return Err(Blocked::Refused(TransitionError::Schema(problem.clone())));
     }
     if context.others_supported >= context.rules.max_supported {
-        let refusal = Refusal::TooMany { supported: context.others_supported, max: context.rules.max_supported };
+        let refusal = TransitionError::TooMany { supported: context.others_supported, max: context.rules.max_supported };
         return Err(Blocked::Refused(refusal));
     }
     Ok(Some(State::Active))
@@ -40,15 +40,15 @@ fn activate(context: &Context) -> Result<Option<State>, Blocked> {
 
 fn deprecate(desired: &Desired, context: &Context, now: Timestamp) -> Result<Option<State>, Blocked> {
     if desired.successor.is_none() || !context.successor_active {
-        return Err(Blocked::Refused(Refusal::Successor));
+        return Err(Blocked::Refused(TransitionError::Successor));
     }
     if desired.reason.as_ref().is_none_or(|reason| reason.trim().is_empty()) {
-        return Err(Blocked::Refused(Refusal::Reason));
+        return Err(Blocked::Refused(TransitionError::Reason));
     }
     let notice = context.rules.notice;
     let earliest = now.saturating_add(notice).unwrap_or(Timestamp::MAX);
     if desired.sunset_at.is_none_or(|date| date < earliest) {
-        return Err(Blocked::Refused(Refusal::TooSoon { earliest, notice }));
+        return Err(Blocked::Refused(TransitionError::TooSoon { earliest, notice }));
     }
     Ok(Some(State::Deprecated))
 }

@@ -28,7 +28,7 @@ mod model;
 #[cfg(test)]
 mod tests;
 
-pub use model::{Context, Desired, DesiredState, Outcome, Override, Record, Refusal, Rules, State, Use, Wait};
+pub use model::{Context, Desired, DesiredState, Outcome, Override, Record, Rules, State, TransitionError, Use, Wait};
 
 use jiff::{SignedDuration, Timestamp};
 

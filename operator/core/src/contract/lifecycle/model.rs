@@ -135,7 +135,7 @@ pub enum Outcome {
     /// The version will move by itself, or when its use ends.
     Waits(Wait),
     /// The version will not move until the spec is changed.
-    Refused(Refusal),
+    Refused(TransitionError),
 }
 
 /// The reason why a version has to wait.
@@ -153,7 +153,7 @@ pub enum Wait {
 
 /// The reason why a version cannot reach its desired state.
 #[derive(Debug, Clone, PartialEq, Eq, thiserror::Error)]
-pub enum Refusal {
+pub enum TransitionError {
     /// The desired state is not the next one in the order of states.
     #[error("{from:?} does not become {to:?}: the way is Draft, Active, Deprecated, Retired, one after the other and never back")]
     InvalidTransition { from: State, to: DesiredState },

@@ -71,13 +71,13 @@ fn the_table_of_transitions() {
             } else if resting.contains(&(from, to)) {
                 assert_eq!((state, outcome), (from, Outcome::Unchanged));
             } else {
-                assert_eq!((state, outcome), (from, Outcome::Refused(Refusal::InvalidTransition { from, to })));
+                assert_eq!((state, outcome), (from, Outcome::Refused(TransitionError::InvalidTransition { from, to })));
             }
         }
     }
 }
 
-fn refused(from: State, to: DesiredState, change: impl Fn(&mut Context, &mut Desired), now: i64) -> Refusal {
+fn refused(from: State, to: DesiredState, change: impl Fn(&mut Context, &mut Desired), now: i64) -> TransitionError {
     let (mut context, mut spec) = (context(), desired(to));
     change(&mut context, &mut spec);
     match step(&spec, Some(&record(from)), &context, at(now)) {
@@ -89,9 +89,9 @@ fn refused(from: State, to: DesiredState, change: impl Fn(&mut Context, &mut Des
 #[test]
 fn a_draft_is_activated_with_a_schema_and_room() {
     let problem = |context: &mut Context, _: &mut Desired| context.schema_problem = Some("breaks v1".into());
-    assert_eq!(refused(State::Draft, DesiredState::Active, problem, 0), Refusal::Schema("breaks v1".into()));
+    assert_eq!(refused(State::Draft, DesiredState::Active, problem, 0), TransitionError::Schema("breaks v1".into()));
     let full = |context: &mut Context, _: &mut Desired| context.others_supported = 3;
-    assert_eq!(refused(State::Draft, DesiredState::Active, full, 0), Refusal::TooMany { supported: 3, max: 3 });
+    assert_eq!(refused(State::Draft, DesiredState::Active, full, 0), TransitionError::TooMany { supported: 3, max: 3 });
     let mut context = context();
     context.others_supported = 2;
     assert_eq!(run(State::Draft, DesiredState::Active, &context, 0).0, State::Active);
@@ -101,13 +101,13 @@ fn a_draft_is_activated_with_a_schema_and_room() {
 fn deprecation_needs_a_successor_a_reason_and_time() {
     let deprecate =
         |change: &dyn Fn(&mut Context, &mut Desired), now| refused(State::Active, DesiredState::Deprecated, change, now);
-    assert_eq!(deprecate(&|context, _| context.successor_active = false, 0), Refusal::Successor);
-    assert_eq!(deprecate(&|_, spec| spec.successor = None, 0), Refusal::Successor);
-    assert_eq!(deprecate(&|_, spec| spec.reason = Some("  ".into()), 0), Refusal::Reason);
-    assert_eq!(deprecate(&|_, spec| spec.reason = None, 0), Refusal::Reason);
-    assert!(matches!(deprecate(&|_, spec| spec.sunset_at = None, 0), Refusal::TooSoon { .. }));
+    assert_eq!(deprecate(&|context, _| context.successor_active = false, 0), TransitionError::Successor);
+    assert_eq!(deprecate(&|_, spec| spec.successor = None, 0), TransitionError::Successor);
+    assert_eq!(deprecate(&|_, spec| spec.reason = Some("  ".into()), 0), TransitionError::Reason);
+    assert_eq!(deprecate(&|_, spec| spec.reason = None, 0), TransitionError::Reason);
+    assert!(matches!(deprecate(&|_, spec| spec.sunset_at = None, 0), TransitionError::TooSoon { .. }));
     let soon = deprecate(&|_, _| {}, 10 * DAY + 1);
-    assert_eq!(soon, Refusal::TooSoon { earliest: at(40 * DAY + 1), notice: days(30) });
+    assert_eq!(soon, TransitionError::TooSoon { earliest: at(40 * DAY + 1), notice: days(30) });
     assert_eq!(run(State::Active, DesiredState::Deprecated, &context(), 10 * DAY).0, State::Deprecated);
 }
 

@@ -29,7 +29,7 @@ use jiff::Timestamp;
 
 use super::compatibility::{Comparer, MayContinue};
 use super::config_maps::SchemaTexts;
-use crate::judgement::AdmissionResult;
+use crate::admission_result::AdmissionResult;
 
 /// Reviews a change. `old` is `None` for a new contract. `new` carries the status from the API server. `kept` contains the
 /// schemas from ConfigMaps, as far as they could be read.
@@ -40,9 +40,9 @@ pub fn review(
     now: Timestamp,
     go_on: &MayContinue<'_>,
 ) -> AdmissionResult {
-    let mut judgement = AdmissionResult::default();
+    let mut result = AdmissionResult::default();
     let spec = &new.spec;
-    durations::review(spec, &mut judgement);
+    durations::review(spec, &mut result);
     let before: BTreeMap<&str, &Version> =
         old.iter().flat_map(|old| &old.spec.versions).map(|version| (version.name.as_str(), version)).collect();
     let mut comparer = Comparer::new(spec, kept, go_on);
@@ -59,24 +59,23 @@ pub fn review(
             candidates.push((version, earlier(spec, at, &before)));
         }
         for problem in &found {
-            problem.add_to(&mut judgement);
+            problem.add_to(&mut result);
         }
     }
     let found = comparer.compare(&candidates);
     for ((version, _), found) in candidates.iter().zip(&found) {
         match (version.desired_state, found.first()) {
             (DesiredState::Draft, Some(problem)) => {
-                judgement.warn(format!("{} could not be activated as it stands: {}", version.name, problem.brief()));
+                result.warn(format!("{} could not be activated as it stands: {}", version.name, problem.brief()));
             }
-            _ => found.iter().for_each(|problem| problem.add_to(&mut judgement)),
+            _ => found.iter().for_each(|problem| problem.add_to(&mut result)),
         }
     }
-    states::review(old, new, now, &mut judgement);
+    states::review(old, new, now, &mut result);
     if comparer.unfinished() {
-        judgement
-            .warn("the schemas were not compared to the end, for lack of time; the contract's status will say what came of it");
+        result.warn("the schemas were not compared to the end, for lack of time; the contract's status will say what came of it");
     }
-    judgement
+    result
 }
 
 /// Returns the versions that a version must be compatible with: those that were offered before this change, and those earlier

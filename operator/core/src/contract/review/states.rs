@@ -5,15 +5,15 @@ use entente_crds::service_contract::{self as api, Version, VersionState};
 use jiff::{SignedDuration, Timestamp};
 
 use super::deletion::used_by;
+use crate::admission_result::AdmissionResult;
 use crate::contract::convert::{desired, rules};
 use crate::contract::lifecycle::{Context, GRACE, Outcome, Record, State, Use, step};
-use crate::judgement::AdmissionResult;
 
 /// A refusal names the earliest possible date. This margin keeps the date valid until a person has typed it.
 const HEAD_START: SignedDuration = SignedDuration::from_mins(1);
 
 /// Refuses states that the contract's rules do not allow. The same state machine moves the versions in the controller.
-pub(super) fn review(old: Option<&ServiceContract>, new: &ServiceContract, now: Timestamp, judgement: &mut AdmissionResult) {
+pub(super) fn review(old: Option<&ServiceContract>, new: &ServiceContract, now: Timestamp, result: &mut AdmissionResult) {
     // Invalid rules were already reported.
     let Ok(rules) = rules(&new.spec.lifecycle) else { return };
     // The controller postpones a date that is a little too early instead of refusing it. So the webhook must not refuse it
@@ -26,13 +26,13 @@ pub(super) fn review(old: Option<&ServiceContract>, new: &ServiceContract, now: 
             Some(last) => state(last.desired_state).max(recorded(new, &version.name)),
             None if version.desired_state == api::DesiredState::Draft => continue,
             None if old.is_none() && version.desired_state != api::DesiredState::Active => {
-                judgement.warn(format!("{} comes {:?}: its notice begins anew, from today", version.name, version.desired_state));
+                result.warn(format!("{} comes {:?}: its notice begins anew, from today", version.name, version.desired_state));
                 continue;
             }
             None => recorded(new, &version.name),
         };
         if version.desired_state == api::DesiredState::Retired {
-            retire(new, version, judgement);
+            retire(new, version, result);
             continue;
         }
         let others = new.spec.versions.iter().enumerate().filter(|(other, _)| *other != at);
@@ -55,13 +55,13 @@ pub(super) fn review(old: Option<&ServiceContract>, new: &ServiceContract, now: 
             }
         };
         if let Some(refusal) = refusal(tolerated).and_then(|_| refusal(suggested)) {
-            judgement.refuse(format!("version {}: {refusal}", version.name));
+            result.refuse(format!("version {}: {refusal}", version.name));
         }
     }
     let notice = |contract: &ServiceContract| self::rules(&contract.spec.lifecycle).map(|rules| rules.notice).ok();
     let ends = new.spec.versions.iter().any(|version| version.desired_state == api::DesiredState::Deprecated);
     if ends && old.and_then(notice) > Some(rules.notice) {
-        judgement.warn("a shorter notice is for versions that are deprecated from now on; those that are already keep theirs");
+        result.warn("a shorter notice is for versions that are deprecated from now on; those that are already keep theirs");
     }
 }
 
@@ -101,7 +101,7 @@ fn successor_is_active(contract: &ServiceContract, version: &Version) -> bool {
     version.successor.as_ref().is_some_and(|name| contract.spec.versions.iter().filter(active).any(|other| other.name == *name))
 }
 
-fn retire(contract: &ServiceContract, version: &Version, judgement: &mut AdmissionResult) {
+fn retire(contract: &ServiceContract, version: &Version, result: &mut AdmissionResult) {
     let known = contract.status.iter().flat_map(|status| &status.versions).find(|known| known.name == version.name);
     if known.is_some_and(|known| known.retirable) {
         return;
@@ -122,8 +122,8 @@ fn retire(contract: &ServiceContract, version: &Version, judgement: &mut Admissi
     };
     let in_sunset = known.is_some_and(|known| known.state == VersionState::Sunset);
     if in_sunset && version.retire_in_use.as_ref().is_some_and(|reason| !reason.trim().is_empty()) {
-        judgement.warn(format!("{name} is retired all the same, as retireInUse asks: {why}"));
+        result.warn(format!("{name} is retired all the same, as retireInUse asks: {why}"));
         return;
     }
-    judgement.refuse(format!("version {name} cannot be retired now: {why}; status.versions says retirable: true when it can"));
+    result.refuse(format!("version {name} cannot be retired now: {why}; status.versions says retirable: true when it can"));
 }

@@ -7,8 +7,8 @@ use jiff::Timestamp;
 use serde_json::{Value, json};
 
 use super::*;
+use crate::admission_result::WARNING_LIMIT;
 use crate::contract::config_maps::{Missing, schema_keys, sha256};
-use crate::judgement::WARNING_LIMIT;
 
 const V1: &str = r#"{"type":"object","properties":{"id":{"type":"string"}},"required":["id"]}"#;
 /// Is compatible with V1 in both directions.
@@ -50,20 +50,20 @@ fn version_status(name: &str, state: &str, more: Value) -> Value {
     version
 }
 
-fn judged(old: Option<&ServiceContract>, new: &ServiceContract) -> AdmissionResult {
-    let judgement = review(old, new, &SchemaTexts::new(), now(), &|| true);
-    assert!(judgement.warnings().iter().all(|warning| warning.chars().count() <= WARNING_LIMIT), "{judgement:?}");
-    judgement
+fn reviewed(old: Option<&ServiceContract>, new: &ServiceContract) -> AdmissionResult {
+    let result = review(old, new, &SchemaTexts::new(), now(), &|| true);
+    assert!(result.warnings().iter().all(|warning| warning.chars().count() <= WARNING_LIMIT), "{result:?}");
+    result
 }
 
 fn refused(old: Option<&ServiceContract>, new: &ServiceContract) -> String {
-    judged(old, new).message().unwrap_or_else(|| panic!("was admitted"))
+    reviewed(old, new).message().unwrap_or_else(|| panic!("was admitted"))
 }
 
 #[test]
 fn a_first_version_that_can_be_read_is_admitted() {
-    assert_eq!(judged(None, &contract(&[version("v1", "Active", V1)])), AdmissionResult::default());
-    assert_eq!(judged(None, &contract(&[version("v1", "Draft", V1)])), AdmissionResult::default());
+    assert_eq!(reviewed(None, &contract(&[version("v1", "Active", V1)])), AdmissionResult::default());
+    assert_eq!(reviewed(None, &contract(&[version("v1", "Draft", V1)])), AdmissionResult::default());
 }
 
 #[test]
@@ -97,8 +97,8 @@ fn an_operation_that_is_not_there_is_refused() {
 fn a_version_that_is_compatible_with_the_others_is_activated() {
     let before = contract(&[version("v1", "Active", V1), version("v2", "Draft", V2)]);
     let after = contract(&[version("v1", "Active", V1), version("v2", "Active", V2)]);
-    assert_eq!(judged(Some(&before), &after), AdmissionResult::default());
-    assert_eq!(judged(None, &after), AdmissionResult::default());
+    assert_eq!(reviewed(Some(&before), &after), AdmissionResult::default());
+    assert_eq!(reviewed(None, &after), AdmissionResult::default());
 }
 
 #[test]
@@ -114,7 +114,7 @@ fn one_that_does_not_is_refused_with_all_that_helps() {
 }
 
 #[test]
-fn the_owner_who_receives_is_judged_in_the_other_direction() {
+fn the_owner_who_receives_is_checked_in_the_other_direction() {
     let receive = |versions: &[Value]| {
         let mut contract = contract(versions);
         contract.spec.operations = serde_json::from_value(json!([{"name": "placed", "action": "Receive"}])).unwrap();
@@ -122,20 +122,20 @@ fn the_owner_who_receives_is_judged_in_the_other_direction() {
     };
     // A receiver may require less than before, but not more.
     let less = receive(&[version("v1", "Active", V1), version("v2", "Active", BROKEN)]);
-    assert_eq!(judged(None, &less), AdmissionResult::default());
+    assert_eq!(reviewed(None, &less), AdmissionResult::default());
     let more = receive(&[version("v1", "Active", BROKEN), version("v2", "Active", V1)]);
     assert!(refused(None, &more).contains("the owner receives"));
 }
 
 #[test]
-fn a_draft_is_told_beforehand() {
+fn a_draft_is_warned_beforehand() {
     let before = contract(&[version("v1", "Active", V1)]);
     let after = contract(&[version("v1", "Active", V1), version("v2", "Draft", BROKEN)]);
-    let judgement = judged(Some(&before), &after);
-    assert!(judgement.is_admitted());
-    assert!(judgement.warnings()[0].starts_with("v2 could not be activated as it stands: version v2 is not compatible with v1"));
+    let result = reviewed(Some(&before), &after);
+    assert!(result.is_admitted());
+    assert!(result.warnings()[0].starts_with("v2 could not be activated as it stands: version v2 is not compatible with v1"));
     // Once is enough.
-    assert_eq!(judged(Some(&after), &after), AdmissionResult::default());
+    assert_eq!(reviewed(Some(&after), &after), AdmissionResult::default());
 }
 
 #[test]
@@ -150,7 +150,7 @@ fn transitive_is_every_version_that_is_offered() {
     let message = refused(Some(&before), &after);
     assert!(message.contains("v3 is not compatible with v1") && !message.contains("compatible with v2"), "{message}");
     after.spec.compatibility.transitive = false;
-    assert_eq!(judged(Some(&before), &after), AdmissionResult::default());
+    assert_eq!(reviewed(Some(&before), &after), AdmissionResult::default());
 }
 
 #[test]
@@ -170,7 +170,7 @@ fn an_operation_that_is_dropped_or_of_another_format_is_a_break() {
                 .unwrap();
         contract
     };
-    assert_eq!(judged(None, &contract(&[two("v1", false), two("v2", true)])), AdmissionResult::default());
+    assert_eq!(reviewed(None, &contract(&[two("v1", false), two("v2", true)])), AdmissionResult::default());
     let message = refused(None, &contract(&[two("v1", true), two("v2", false)]));
     assert!(message.contains("v2 has no messages for operation cancelled, which v1 has"), "{message}");
     let mut avro = two("v2", true);
@@ -188,18 +188,18 @@ fn no_more_versions_than_the_contract_supports() {
     assert!(message.contains("version v4: not activated: 3 versions are supported already, the most are 3"), "{message}");
     let message = refused(None, &contract(&many(5, "Active")));
     assert!(message.contains("version v4:") && message.contains("version v5:") && !message.contains("version v3:"), "{message}");
-    assert_eq!(judged(None, &contract(&many(4, "Draft"))), AdmissionResult::default());
+    assert_eq!(reviewed(None, &contract(&many(4, "Draft"))), AdmissionResult::default());
 }
 
 #[test]
 fn deprecation_gives_notice() {
     let before = contract(&[version("v1", "Active", V1), version("v2", "Active", V2)]);
     let until = |date: &str| contract(&[deprecated("v1", V1, date), version("v2", "Active", V2)]);
-    assert_eq!(judged(Some(&before), &until("2026-06-01T00:00:00Z")), AdmissionResult::default());
+    assert_eq!(reviewed(Some(&before), &until("2026-06-01T00:00:00Z")), AdmissionResult::default());
     let message = refused(Some(&before), &until("2026-05-20T00:00:00Z"));
     assert!(message.contains("sunsetAt must be 2026-05-31T12:02:00Z or later"), "{message}");
     // The webhook accepts the date that it suggests.
-    assert_eq!(judged(Some(&before), &until("2026-05-31T12:02:00Z")), AdmissionResult::default());
+    assert_eq!(reviewed(Some(&before), &until("2026-05-31T12:02:00Z")), AdmissionResult::default());
     let mut nowhere = until("2026-06-01T00:00:00Z");
     nowhere.spec.versions[0].successor = Some("v1".into());
     assert!(refused(Some(&before), &nowhere).contains("needs a successor that is Active"));
@@ -209,9 +209,9 @@ fn deprecation_gives_notice() {
 fn a_backup_that_is_put_back_is_admitted() {
     let contract =
         contract(&[deprecated("v1", V1, "2020-01-01T00:00:00Z"), version("v2", "Active", V2), version("v3", "Retired", BROKEN)]);
-    let judgement = judged(None, &contract);
-    assert!(judgement.is_admitted(), "{judgement:?}");
-    assert_eq!(judgement.warnings()[0], "v1 comes Deprecated: its notice begins anew, from today");
+    let result = reviewed(None, &contract);
+    assert!(result.is_admitted(), "{result:?}");
+    assert_eq!(result.warnings()[0], "v1 comes Deprecated: its notice begins anew, from today");
 }
 
 /// Otherwise the version would be offered without a check of its schemas.
@@ -242,22 +242,22 @@ fn retirement_says_what_it_waits_for() {
         assert!(message.contains(words), "{message}");
     }
     let free = with_status(after.clone(), json!([version_status("v1", "Sunset", json!({"retirable": true}))]));
-    assert_eq!(judged(Some(&before), &free), AdmissionResult::default());
+    assert_eq!(reviewed(Some(&before), &free), AdmissionResult::default());
     after.spec.versions[0].retire_in_use = Some("abandoned".into());
     let early = with_status(after.clone(), json!([version_status("v1", "Deprecated", json!({"sunsetAt": date}))]));
     assert!(refused(Some(&before), &early).contains("it is Deprecated"), "notice is never shortened");
-    let meant = judged(Some(&before), &with_status(after, json!([version_status("v1", "Sunset", json!({"use": used}))])));
+    let meant = reviewed(Some(&before), &with_status(after, json!([version_status("v1", "Sunset", json!({"use": used}))])));
     assert!(meant.warnings()[0].contains("retired all the same"), "{meant:?}");
 }
 
 #[test]
-fn only_what_changes_is_judged() {
+fn only_what_changes_is_checked() {
     // Older rules may have admitted these versions.
     let versions = [version("v1", "Active", "no schema"), version("v2", "Active", BROKEN)];
     let before = contract(&versions);
     let mut after = contract(&versions);
     after.spec.owner = "another team".into();
-    assert_eq!(judged(Some(&before), &after), AdmissionResult::default());
+    assert_eq!(reviewed(Some(&before), &after), AdmissionResult::default());
 }
 
 #[test]
@@ -265,7 +265,7 @@ fn a_shorter_notice_is_for_later() {
     let before = contract(&[deprecated("v1", V1, "2027-01-01T00:00:00Z"), version("v2", "Active", V2)]);
     let mut after = before.clone();
     after.spec.lifecycle.minimum_deprecation_notice = entente_crds::units::DurationText("1d".into());
-    assert_eq!(judged(Some(&before), &after).warnings().len(), 1);
+    assert_eq!(reviewed(Some(&before), &after).warnings().len(), 1);
     after.spec.lifecycle.minimum_deprecation_notice = entente_crds::units::DurationText("99999d".into());
     assert!(refused(Some(&before), &after).contains("minimumDeprecationNotice: at most 3650d"));
     after.spec.lifecycle = serde_json::from_value(json!({"brownouts": [{"beforeSunset": "1h", "lasts": "2h"}]})).unwrap();
@@ -287,14 +287,14 @@ fn a_config_map_is_read_where_it_can_be() {
     let missing = |missing| with(SchemaTexts::from([(place.clone(), Err(missing))]));
     let (absent, other) = (missing(Missing::Absent), with(SchemaTexts::from([(place.clone(), Ok(V2.into()))])));
     assert_eq!(absent, other);
-    for judgement in [
+    for result in [
         absent,
         missing(Missing::TooLarge),
         missing(Missing::TotalTooLarge),
         missing(Missing::TooManyConfigMaps),
         with(SchemaTexts::new()),
     ] {
-        assert!(judgement.is_admitted() && judgement.warnings().len() == 1, "{judgement:?}");
+        assert!(result.is_admitted() && result.warnings().len() == 1, "{result:?}");
     }
     assert!(missing(Missing::TooLarge).warnings()[0].contains("longer than 256 KiB"));
 }
@@ -302,9 +302,9 @@ fn a_config_map_is_read_where_it_can_be() {
 #[test]
 fn what_takes_too_long_is_left_to_the_controller() {
     let contract = contract(&[version("v1", "Active", V1), version("v2", "Active", BROKEN)]);
-    let judgement = review(None, &contract, &SchemaTexts::new(), now(), &|| false);
-    assert!(judgement.is_admitted());
-    assert!(judgement.warnings()[0].contains("not compared to the end"), "{judgement:?}");
+    let result = review(None, &contract, &SchemaTexts::new(), now(), &|| false);
+    assert!(result.is_admitted());
+    assert!(result.warnings()[0].contains("not compared to the end"), "{result:?}");
 }
 
 #[test]
@@ -326,7 +326,7 @@ fn a_contract_in_use_is_not_deleted_unless_that_is_meant() {
 }
 
 #[test]
-fn binding_to_what_ends_is_told() {
+fn binding_to_what_ends_is_reported() {
     let contract = with_status(
         contract(&[deprecated("v1", V1, "2027-01-01T00:00:00Z"), version("v2", "Active", V2), version("v3", "Draft", V2)]),
         json!([
@@ -336,7 +336,7 @@ fn binding_to_what_ends_is_told() {
             version_status("v00", "Sunset", json!({"sunsetAt": "2026-01-01T00:00:00Z"})),
         ]),
     );
-    let warnings = |version: &str| binding::judge(&contract, version).warnings().to_vec();
+    let warnings = |version: &str| binding::validate(&contract, version).warnings().to_vec();
     assert_eq!(warnings("v1"), ["orders/v1 is deprecated, sunset 2027-01-01; move to v2 (v2 has notes)"]);
     let mut rehearsed = contract.clone();
     let brownout = |state: &str| json!([{"startsAt": "2026-12-01T09:00:00Z", "endsAt": "2026-12-01T10:00:00Z", "state": state, "announcedAt": "2026-11-01T09:00:00Z", "announcedBefore": "1d"}]);
@@ -347,13 +347,13 @@ fn binding_to_what_ends_is_told() {
     ] {
         let versions = &mut rehearsed.status.as_mut().unwrap().versions;
         versions[0].brownouts = serde_json::from_value(brownout(state)).unwrap();
-        let all_warnings = binding::judge(&rehearsed, "v1").warnings().to_vec();
+        let all_warnings = binding::validate(&rehearsed, "v1").warnings().to_vec();
         assert_eq!(all_warnings.get(1).map(String::as_str), words, "{state}");
     }
-    assert_eq!(binding::judge(&contract, "v2"), AdmissionResult::default());
+    assert_eq!(binding::validate(&contract, "v2"), AdmissionResult::default());
     assert!(warnings("v3")[0].contains("draft") && warnings("v9")[0].contains("no version v9"));
     for ended in ["v0", "v00"] {
-        assert!(!binding::judge(&contract, ended).is_admitted(), "{ended}");
+        assert!(!binding::validate(&contract, ended).is_admitted(), "{ended}");
     }
 }
 
@@ -362,11 +362,11 @@ fn binding_to_what_ends_is_told() {
 fn what_is_offered_and_was_not_reconciled_is_no_draft() {
     let mut contract = contract(&[version("v1", "Active", V1), version("v2", "Draft", V2)]);
     contract.metadata.generation = Some(1);
-    assert_eq!(binding::judge(&contract, "v1"), AdmissionResult::default());
-    assert_eq!(binding::judge(&contract, "v2").warnings().len(), 1);
+    assert_eq!(binding::validate(&contract, "v1"), AdmissionResult::default());
+    assert_eq!(binding::validate(&contract, "v2").warnings().len(), 1);
     let mut refused = with_status(contract, json!([version_status("v1", "Draft", json!({}))]));
     if let Some(status) = &mut refused.status {
         status.observed_generation = Some(1);
     }
-    assert_eq!(binding::judge(&refused, "v1").warnings().len(), 1, "it was looked at, and refused");
+    assert_eq!(binding::validate(&refused, "v1").warnings().len(), 1, "it was looked at, and refused");
 }

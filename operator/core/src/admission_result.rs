@@ -78,28 +78,28 @@ mod tests {
 
     #[test]
     fn a_warning_is_one_short_line() {
-        let mut judgement = AdmissionResult::default();
-        judgement.warn("é".repeat(500));
-        judgement.warn("a\nb");
-        judgement.warn("a\nb");
-        assert_eq!(judgement.warnings()[0].chars().count(), WARNING_LIMIT);
-        assert!(judgement.warnings()[0].ends_with('…'));
-        assert_eq!(judgement.warnings()[1..], ["a b"]);
+        let mut result = AdmissionResult::default();
+        result.warn("é".repeat(500));
+        result.warn("a\nb");
+        result.warn("a\nb");
+        assert_eq!(result.warnings()[0].chars().count(), WARNING_LIMIT);
+        assert!(result.warnings()[0].ends_with('…'));
+        assert_eq!(result.warnings()[1..], ["a b"]);
         for number in 0..50 {
-            judgement.warn(number.to_string());
+            result.warn(number.to_string());
         }
-        assert_eq!(judgement.warnings().len(), MOST_WARNINGS);
-        assert!(judgement.is_admitted() && judgement.message().is_none());
+        assert_eq!(result.warnings().len(), MOST_WARNINGS);
+        assert!(result.is_admitted() && result.message().is_none());
     }
 
     #[test]
     fn a_refusal_says_all_but_not_without_end() {
-        let mut judgement = AdmissionResult::default();
-        judgement.refuse("first");
-        judgement.refuse("second");
-        assert_eq!(judgement.message().as_deref(), Some("first\nsecond"));
-        judgement.refuse("é".repeat(MESSAGE_LIMIT));
-        let message = judgement.message().unwrap();
+        let mut result = AdmissionResult::default();
+        result.refuse("first");
+        result.refuse("second");
+        assert_eq!(result.message().as_deref(), Some("first\nsecond"));
+        result.refuse("é".repeat(MESSAGE_LIMIT));
+        let message = result.message().unwrap();
         assert!(message.len() < MESSAGE_LIMIT + 20 && message.starts_with("first\nsecond\né") && message.ends_with("and more"));
     }
 }
