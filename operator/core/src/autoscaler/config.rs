@@ -143,11 +143,16 @@ impl Config {
         })
     }
 
+    /// Returns the shorter of `maxAge` and `drainWithin` in milliseconds, or `None` if neither is set.
+    pub fn time_objective(&self) -> Option<i64> {
+        self.max_age.into_iter().chain(self.drain_within).min()
+    }
+
     /// Returns what the objectives may use of a reading. `messagesPerReplica` alone follows the depth, so no throughput is
     /// measured for it that could hold replicas back.
     pub fn relevant(&self, reading: Reading) -> Reading {
         match reading {
-            Reading::Observed(counts) if self.max_age.is_none() && self.drain_within.is_none() => {
+            Reading::Observed(counts) if self.time_objective().is_none() => {
                 Reading::Observed(QueueCounts { acknowledged_total: None, ..counts })
             }
             reading => reading,

@@ -85,7 +85,7 @@ pub fn of(config: &Config, situation: &Situation) -> Need {
 pub fn keep_up(config: &Config, situation: &Situation) -> f64 {
     let Some(service) = situation.service else { return 0.0 };
     let busy = situation.arrivals / service;
-    let within = config.max_age.into_iter().chain(config.drain_within).min().map(super::number::seconds);
+    let within = config.time_objective().map(super::number::seconds);
     // One replica serves its `messagesPerReplica` within this time.
     let within = within.or(config.messages_per_replica.map(|count| count / service)).unwrap_or(0.0);
     // If one message takes about as long as the objective allows, the square root covers the random variation.
@@ -95,7 +95,7 @@ pub fn keep_up(config: &Config, situation: &Situation) -> f64 {
 /// Returns the replicas to keep while messages flow and their service rate is unknown. The rate shows only when there are too
 /// few replicas, so they are lowered in small steps, and the first backlog is a small one.
 pub fn until_measured(config: &Config, situation: &Situation) -> f64 {
-    let needs_rate = config.max_age.is_some() || config.drain_within.is_some();
+    let needs_rate = config.time_objective().is_some();
     let is_waiting = needs_rate && situation.service.is_none() && situation.arrivals > 0.0;
     if is_waiting { (f64::from(situation.spec_replicas) * KEPT_UNTIL_MEASURED).floor() } else { 0.0 }
 }

@@ -194,7 +194,7 @@ fn observe_queue(config: &Config, state: &mut State, counts: &QueueCounts, targe
         published: arrived,
         acknowledged,
         backlog: total,
-        width: (config.max_age.into_iter().chain(config.drain_within).min().unwrap_or(60_000) / 16).max(1000),
+        width: (config.time_objective().unwrap_or(60_000) / 16).max(1000),
     });
     let interval = last.as_ref().map(|last| wall.saturating_sub(last.wall)).filter(|t| (1..=MAX_STEP).contains(t));
     if let (Some(interval), Some(last)) = (interval, &last) {
@@ -240,7 +240,7 @@ fn observe_queue(config: &Config, state: &mut State, counts: &QueueCounts, targe
 /// Returns whether messages wait inside the consumers. With a large prefetch, none is ready however late they are.
 fn waits_in_prefetch(config: &Config, state: &State, last: &Last) -> bool {
     let is_late = |within: i64| state.ledger.oldest_age(state.time) > within / 4;
-    last.backlog() >= 4 * u64::from(last.ready_replicas) && config.max_age.into_iter().chain(config.drain_within).any(is_late)
+    last.backlog() >= 4 * u64::from(last.ready_replicas) && config.time_objective().is_some_and(is_late)
 }
 
 fn fill_inputs(inputs: &mut Inputs, counts: &QueueCounts, situation: &Situation) {
