@@ -13,6 +13,7 @@ use crate::messages::look::Look;
 use crate::output::print;
 use crate::output_format::Output;
 use crate::queue_name::QueueArguments;
+use crate::text::counted;
 
 const HELP: &str = "\
 After a consumer failed to process a message, the queue delivers it again after the delay in spec.retryDelay. This command ends that delay.
@@ -55,7 +56,9 @@ pub async fn retry_now(arguments: &RetryNow) -> Result<Outcome> {
     access.close().await;
     let retried = retried?;
     Ok(print(
-        &arguments.output.choose(format!("{retried} messages are delivered now"), &json!({"retried": retried})),
+        &arguments
+            .output
+            .choose(format!("{} delivered now", counted(retried, "message is", "messages are")), &json!({"retried": retried})),
         Outcome::Yes,
     ))
 }

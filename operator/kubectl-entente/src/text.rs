@@ -1,5 +1,7 @@
 //! Numbers and times for people.
 
+use std::fmt::Display;
+
 use jiff::Timestamp;
 
 /// Returns a number with separators: `10,000`.
@@ -13,6 +15,11 @@ pub fn count(number: usize) -> String {
         text.push(digit);
     }
     text
+}
+
+/// Returns a number with the words that agree with it: `1 message`, `2 messages`.
+pub fn counted<N: Copy + Display + PartialEq + From<u8>>(number: N, singular: &str, plural: &str) -> String {
+    format!("{number} {}", if number == N::from(1) { singular } else { plural })
 }
 
 /// Returns how long ago something was, in its largest unit: `12 min`.
@@ -33,6 +40,11 @@ pub fn duration(seconds: i64) -> String {
 #[cfg(test)]
 mod tests {
     use super::*;
+
+    #[test]
+    fn only_one_is_singular() {
+        assert_eq!([0_u64, 1, 2].map(|number| counted(number, "time", "times")), ["0 times", "1 time", "2 times"]);
+    }
 
     #[test]
     fn numbers_have_separators() {

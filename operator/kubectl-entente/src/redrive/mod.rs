@@ -26,6 +26,7 @@ use crate::messages::view::view;
 use crate::output::{print, print_note};
 use crate::output_format::Output;
 use crate::queue_name::{FoundQueue, QueueArguments};
+use crate::text::counted;
 
 /// Number of attempts in a row that may move nothing before the command gives up.
 const MAX_ATTEMPTS: u32 = 5;
@@ -65,7 +66,7 @@ pub async fn redrive(arguments: &Redrive) -> Result<Outcome> {
 fn describe(summary: &Summary, from: &str) -> String {
     let Summary { moved, stay, duplicates_at_most, complete, limit_reached } = summary;
     let stay = if *complete && !limit_reached { stay.to_string() } else { "all others".to_owned() };
-    let mut lines = vec![format!("{moved} messages sent, {stay} stay in {from}")];
+    let mut lines = vec![format!("{} sent, {stay} stay in {from}", counted(*moved, "message", "messages"))];
     if *duplicates_at_most > 0 {
         lines.push(format!(
             "up to {duplicates_at_most} of them were sent before by a run that was killed: receivers may get them twice, with the same message-id"
@@ -89,7 +90,10 @@ async fn send_back(cluster: &Cluster, access: &Access, found: &FoundQueue, from:
         let unsettled = count_unsettled(access, from, arguments.filter.as_ref()).await.unwrap_or_default();
         if unsettled > 0 {
             // This run may not live to print its summary either.
-            print_note(&format!("up to {unsettled} messages may arrive twice: an earlier run had received them"));
+            print_note(&format!(
+                "up to {} may arrive twice: received by an earlier run",
+                counted(unsettled, "message", "messages")
+            ));
         }
         summary.duplicates_at_most += unsettled;
         let (options, _port) = access.amqp().await?;
@@ -131,7 +135,9 @@ async fn send_back(cluster: &Cluster, access: &Access, found: &FoundQueue, from:
     if let Err(error) = author.record("Redrive", &format!("sent {moved} dead letters in {from} back")).await {
         print_note(&format!("the result is in no Event: {}", error.root_cause()));
     }
-    outcome.with_context(|| format!("{moved} messages were sent, then it failed; no message is lost"))?;
+    outcome.with_context(|| {
+        format!("{} sent, then it failed; no message is lost", counted(moved, "message was", "messages were"))
+    })?;
     Ok(summary)
 }
 

@@ -9,6 +9,7 @@ use k8s_openapi::apimachinery::pkg::apis::meta::v1::Condition;
 use serde::Serialize;
 
 use crate::remedies;
+use crate::text::counted;
 
 /// The number of messages from which the alert `EntenteBacklogGrows` can come.
 const LARGE_BACKLOG: i64 = 1_000;
@@ -122,7 +123,11 @@ impl ObservedObject {
             findings.push(Finding {
                 remedy: Some("start a consumer, or see whether it can connect".to_owned()),
                 messages: Some(backlog.ready),
-                ..self.finding(Level::Attention, "NoConsumer", format!("{} messages wait, and nobody receives", backlog.ready))
+                ..self.finding(
+                    Level::Attention,
+                    "NoConsumer",
+                    format!("{}, and nobody receives", counted(backlog.ready, "message waits", "messages wait")),
+                )
             });
         }
         findings
