@@ -15,9 +15,9 @@ mod kept;
 mod metrics;
 mod nodes;
 mod objects;
+mod public_names;
 mod release;
 mod schema;
-mod words;
 mod world;
 
 /// Writes what this version's command lines and metrics are, for `e2e/released/freeze.sh`.
