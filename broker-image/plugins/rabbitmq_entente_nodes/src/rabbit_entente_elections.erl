@@ -8,8 +8,6 @@
 -export([start_link/0, waiting/2]).
 -export([init/1, handle_call/3, handle_cast/2, handle_info/2]).
 
--include_lib("kernel/include/logger.hrl").
-
 %% An election that is under way is over long before the next look.
 -define(EVERY, 5_000).
 
@@ -41,5 +39,5 @@ leaderless() ->
 waiting(Before, Now) -> [Name || Name <- Now, lists:member(Name, Before)].
 
 elect(Name) ->
-    ?LOG_NOTICE("~ts has no leader: an election is called", [Name]),
+    logger:notice("~ts has no leader: an election is called", [Name]),
     ra:trigger_election({Name, node()}).

@@ -8,8 +8,6 @@
 -export([start_link/0, due/3]).
 -export([init/1, handle_call/3, handle_cast/2, handle_info/2]).
 
--include_lib("kernel/include/logger.hrl").
-
 -define(EVERY, 60_000).
 -define(TIMEOUT, 5_000).
 %% Seconds.
@@ -54,4 +52,4 @@ due(Releases, Members, After) ->
 
 turn_on(Off) ->
     Outcome = rabbit_feature_flags:enable_all(),
-    ?LOG_NOTICE("feature flags that this release has brought are turned on: ~0p (~0p)", [Off, Outcome]).
+    logger:notice("feature flags that this release has brought are turned on: ~0p (~0p)", [Off, Outcome]).

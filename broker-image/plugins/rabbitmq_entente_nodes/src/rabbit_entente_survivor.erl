@@ -9,7 +9,6 @@
 
 -export([accept_loss/1, metadata/4, queue/3]).
 
--include_lib("kernel/include/logger.hrl").
 -include_lib("rabbit_common/include/rabbit.hrl").
 
 -define(TIMEOUT, 5_000).
@@ -148,5 +147,5 @@ refuse(Why) ->
 
 say(Format, Arguments) ->
     Text = io_lib:format(Format, Arguments),
-    ?LOG_WARNING("Loss accepted by hand: ~ts", [Text]),
+    logger:warning("Loss accepted by hand: ~ts", [Text]),
     io:format("entente: ~ts~n", [Text]).

@@ -4,8 +4,6 @@
 
 -export([announce/1, is_marked/0, mark/0]).
 
--include_lib("kernel/include/logger.hrl").
-
 -define(INTERVAL, 100).
 
 %% Returns when the name is there: a peer must not take this node for one with data after it has asked others.
@@ -61,8 +59,8 @@ no_longer() ->
         ok -> ok;
         {error, enoent} -> ok;
         {error, Reason} ->
-            ?LOG_ERROR("the file that tells that this node is blank cannot be deleted (~ts): it would be emptied at its next start, and is stopped",
-                       [file:format_error(Reason)]),
+            logger:error("the file that tells that this node is blank cannot be deleted (~ts): it would be emptied at its next start, and is stopped",
+                         [file:format_error(Reason)]),
             init:stop(1)
     end.
 

@@ -11,8 +11,6 @@
 -export([init/0, list_nodes/0, supports_registration/0, register/0, unregister/0, post_registration/0,
          lock/1, unlock/1, retry_strategy/0]).
 
--include_lib("kernel/include/logger.hrl").
-
 -define(DOMAIN, #{domain => [rabbitmq, peer_discovery]}).
 %% Present, with the content `false', while it is known that this cluster was never formed before.
 -define(FORMED_FILE, "/etc/entente/cluster/formed").
@@ -49,7 +47,7 @@ list_nodes() ->
 decide(Self, Peers, States) ->
     case entente_formation:decide(Self, States, first_formation()) of
         seed ->
-            ?LOG_NOTICE("Peer discovery: this node makes the cluster that the others join", [], ?DOMAIN),
+            logger:notice("Peer discovery: this node makes the cluster that the others join", [], ?DOMAIN),
             [node()];
         {join, Candidates} ->
             %% Another one at each attempt: one that never becomes ready must not hide one that is.
@@ -67,7 +65,7 @@ say_why(Reason) ->
         Reason -> ok;
         _ ->
             persistent_term:put({?MODULE, said}, Reason),
-            ?LOG_WARNING("Peer discovery: ~ts", [Reason], ?DOMAIN)
+            logger:warning("Peer discovery: ~ts", [Reason], ?DOMAIN)
     end.
 
 first_formation() ->

@@ -2,7 +2,6 @@
 -module(rabbit_sql_exchange_stats).
 
 -include_lib("rabbit_common/include/rabbit.hrl").
--include_lib("kernel/include/logger.hrl").
 
 -export([init/0, evaluation_failed/4, evaluation_failures/0, log_lines/0]).
 
@@ -61,10 +60,10 @@ read(Index) ->
     end.
 
 log(#resource{name = Name, virtual_host = VHost}, Args, Class, Reason, Failures) ->
-    ?LOG_WARNING("exchange '~ts' in vhost '~ts': a filter could not be evaluated for a message, which so did not match it "
-                 "(~ts:~ts; ~b times on this node so far): ~ts",
-                 [Name, VHost, Class, kind(Reason), Failures,
-                  string:slice(io_lib:format("~0tp", [Args]), 0, ?MAX_ARGUMENT_CHARACTERS)]).
+    logger:warning("exchange '~ts' in vhost '~ts': a filter could not be evaluated for a message, which so did not match it "
+                   "(~ts:~ts; ~b times on this node so far): ~ts",
+                   [Name, VHost, Class, kind(Reason), Failures,
+                    string:slice(io_lib:format("~0tp", [Args]), 0, ?MAX_ARGUMENT_CHARACTERS)]).
 
 %% Not the whole reason: it may quote the message.
 kind(Reason) when is_atom(Reason) -> atom_to_list(Reason);
