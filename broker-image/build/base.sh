@@ -1,41 +1,44 @@
 # shellcheck shell=bash
-# Base images: official ones with docker; made of Debian packages with buildah.
+# Base images in the shape of the official ones, made of Debian packages with buildah, so that no registry is needed.
 
 BROKER_PACKAGES=rabbitmq-server,erlang-eunit,ca-certificates
 BROKER_ROOTFS=$ROOTFS/sid-rabbitmq.tar
 
-# kind_of NAME: which base an image has.
-kind_of() { if [ "$1" = broker ]; then echo broker; else echo minimal; fi; }
+# base_argument NAME: the ARG of the Containerfile that names this image's base.
+base_argument() { if [ "$1" = broker ]; then echo BROKER_BASE; else echo RUNTIME_BASE; fi; }
 
-# base_key broker|minimal: what the base is made from.
-base_key() {
-  if [ "$BUILDER" = docker ]; then
-    if [ "$1" = broker ]; then echo "${BROKER_BASE:-official}"; else echo official; fi
-    return
+# base_name NAME: the base that the environment names, else a local one, whose tag is a hash of what it is made from.
+base_name() {
+  local argument kind=minimal source=/etc/debian_version
+  argument=$(base_argument "$1")
+  if [ -n "${!argument:-}" ]; then echo "${!argument}"; return; fi
+  if [ "$1" = broker ]; then
+    "$ROOT/e2e/cluster/lib/rootfs.sh" sid "$BROKER_ROOTFS" "$BROKER_PACKAGES" >&2 || return 1
+    kind=broker source=$BROKER_ROOTFS.key
   fi
-  if [ "$1" = broker ]; then "$ROOT/e2e/cluster/lib/rootfs.sh" sid "$BROKER_ROOTFS" "$BROKER_PACKAGES" >&2; fi
-  { if [ "$1" = broker ]; then cat "$BROKER_ROOTFS.key"; else cat /etc/debian_version; fi; cat "$HERE/base.sh"; } | sha256sum | cut -c1-16
+  echo "localhost/entente-base-$kind:$(cat "$source" "${BASH_SOURCE[0]}" | sha256sum | cut -c1-16)"
 }
 
-# base_image NAME: prints the image to build from; with buildah it is made first.
+# base_image NAME: puts the base into buildah's storage, and prints its name.
 base_image() {
-  local kind
-  kind=$(kind_of "$1")
-  if [ "$BUILDER" = docker ]; then
-    if [ "$kind" = broker ]; then
-      echo "${BROKER_BASE:-docker.io/library/rabbitmq:4.3}"
-    else
-      echo "gcr.io/distroless/cc-debian12:nonroot"
-    fi
-    return
-  fi
   local tag
-  tag=localhost/entente-base-$kind:$(base_key "$kind")
-  if ! buildah inspect --type image "$tag" >/dev/null 2>&1; then "import_$kind" "$tag" >&2 || return 1; fi
+  tag=$(base_name "$1") || return 1
+  if ! buildah inspect --type image "$tag" >/dev/null 2>&1; then
+    case $tag in
+      localhost/entente-base-broker:*) import_broker "$tag" ;;
+      localhost/entente-base-minimal:*) import_minimal "$tag" ;;
+      *) buildah pull -q "$tag" ;;
+    esac >&2 || return 1
+  fi
   echo "$tag"
 }
 
-import_broker() { import_tar "$1" "$BROKER_ROOTFS"; }
+# As the official image: without Erlang's headers, and with a volume for the data that everybody may write to.
+import_broker() {
+  import_tar "$1" "$BROKER_ROOTFS" \
+    'RUN find /usr/lib/erlang -name include -prune -exec rm -r {} + && rm -r /var/lib/rabbitmq && install -d -o 999 -g 999 -m 1777 /var/lib/rabbitmq' \
+    'VOLUME /var/lib/rabbitmq'
+}
 
 # What a Rust program and glibc's resolver need, and nothing else: no shell, no package manager. The packages are those of this machine's
 # Debian, which the programs are compiled on.
@@ -73,12 +76,13 @@ unpack_libraries() {
   for file in lib lib64; do if [ ! -e "$target/$file" ] && [ -e "$target/usr/$file" ]; then ln -s "usr/$file" "$target/$file"; fi; done
 }
 
-# import_tar TAG TAR
+# import_tar TAG TAR [INSTRUCTION…]
 import_tar() {
   local tag=$1 tar=$2 old
+  shift 2
   # Bases of earlier keys would stay on disk for ever.
   old=$(buildah images --format '{{.Name}}:{{.Tag}}' | grep "^${tag%:*}:" || true)
-  printf 'FROM scratch\nADD %s /\n' "$(basename "$tar")" |
+  printf '%s\n' 'FROM scratch' "ADD $(basename "$tar") /" "$@" |
     buildah bud -q --format docker -f - -t "$tag" "$(dirname "$tar")" >/dev/null || return 1
   if [ -n "$old" ]; then
     # shellcheck disable=SC2086  # one or several
