@@ -10,7 +10,7 @@
 
 # Its Rust is that of rust-toolchain.toml, and its glibc no newer than that of RUNTIME_BASE.
 ARG RUST_BASE=docker.io/library/rust:1.95.0-bookworm@sha256:6258907abe69656e41cd992e0b705cdcfabcbbe3db374f92ed2d47121282d4a1
-ARG RUNTIME_BASE=gcr.io/distroless/cc-debian12:nonroot@sha256:9dac0a79194e45a7da0158a9c6da57b217585af0786db3845d1f0ec1a0dd182f
+ARG RUNTIME_BASE=gcr.io/distroless/cc-debian13:nonroot@sha256:cb87acc574abe719b6e5c547384defa2f7b1f24af9605d3f618cf852495d8be2
 # RabbitMQ 4.3.6 up to 4.4.x, on Ubuntu or Debian.
 ARG BROKER_BASE=docker.io/library/rabbitmq:4.3.6@sha256:3e5cc23235b0eb850f604e8ace10d9a9b6d05be3e36730e53522ee9ead707a9e
 # compiled: here. prebuilt: the context is a folder with the binaries, Cargo.lock and LICENSE.
