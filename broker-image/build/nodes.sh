@@ -1,6 +1,6 @@
 # shellcheck shell=bash
 # Runs nodes of the broker image without a container runtime: each in its own network, process and mount name space,
-# with a read-only root, as uid 999 and without capabilities, as its pod would. For tests.
+# with a read-only root, not as root and without capabilities, as its pod would. For tests.
 #
 # The nodes' network is closed: a bridge in a name space of its own, with no way to this machine's networks.
 
@@ -12,6 +12,7 @@ ADMIN=admin:test
 node_host() { echo "$STATEFUL_SET-$1.$DOMAIN"; }
 node_name() { echo "rabbit@$(node_host "$1")"; }
 node_ip() { echo "$NET.$(($1 + 10))"; }
+node_user() { echo "${NODE_USERS[$1]:-999:999}"; }
 hub() { nsenter --net="/run/netns/$PREFIX-hub" "$@"; }
 
 # Removes what killed runs have left: their nodes would go on using the machine.
@@ -44,7 +45,7 @@ work_setup() {
 # Mounts the image's root file system at ROOTFS_DIR. All nodes share it, and none can write to it.
 image_mount() {
   # shellcheck disable=SC2153  # of test.sh
-  CONTAINER=$(buildah from -q --name "$PREFIX" --pull-never "docker-archive:$IMAGES/broker.tar")
+  CONTAINER=$(buildah from -q --name "$PREFIX" --pull-never "docker-archive:${BROKER_ARCHIVE:-$IMAGES/broker.tar}")
   IMAGE=$(buildah inspect --type container --format '{{.FromImageID}}' "$CONTAINER")
   ROOTFS_DIR=$(buildah mount "$CONTAINER")
 }
@@ -94,7 +95,7 @@ CONF
 node_blank() {
   rm -rf "$WORK/data$1"
   mkdir -p "$WORK/data$1"
-  chown 999:999 "$WORK/data$1"
+  chown "$(node_user "$1")" "$WORK/data$1"
 }
 
 # node_start N [NAME=VALUE…]: a node may take a minute to hand its queues over, since this machine may be busy.
@@ -106,8 +107,8 @@ node_start() {
   setpriv --pdeathsig KILL nsenter --net="/run/netns/$PREFIX-$n" unshare --mount --pid --uts --ipc --fork --kill-child=KILL sh -c '
     set -e
     hostname "$3"
-    root=$1 work=$2 data=$4
-    shift 4
+    root=$1 work=$2 data=$4 user=$5
+    shift 5
     mount --make-rprivate /
     mount --bind "$root" "$work/mnt"; root=$work/mnt
     mount --bind -o ro "$work/hosts" "$root/etc/hosts"
@@ -121,9 +122,9 @@ node_start() {
     for device in null zero random urandom; do : >"$root/dev/$device"; mount --bind "/dev/$device" "$root/dev/$device"; done
     ln -s /proc/self/fd "$root/dev/fd"
     mount -o remount,bind,ro "$root"
-    exec env -i "$@" chroot "$root" setpriv --reuid 999 --regid 999 --clear-groups --no-new-privs \
+    exec env -i "$@" chroot "$root" setpriv --reuid "${user%:*}" --regid "${user#*:}" --clear-groups --no-new-privs \
       --bounding-set=-all --inh-caps=-all /usr/local/bin/entente-broker
-  ' sh "$ROOTFS_DIR" "$WORK" "$STATEFUL_SET-$n" "$WORK/data$n" \
+  ' sh "$ROOTFS_DIR" "$WORK" "$STATEFUL_SET-$n" "$WORK/data$n" "$(node_user "$n")" \
     POD_NAME="$STATEFUL_SET-$n" POD_NAMESPACE=test ENTENTE_HEADLESS=b-nodes ENTENTE_CLUSTER_DOMAIN=cluster.local \
     ENTENTE_REPLICAS="$COUNT" ENTENTE_DRAIN_SECONDS=60 HOME=/tmp/rabbitmq LANG=C.UTF-8 LC_ALL=C.UTF-8 \
     PATH=/opt/rabbitmq/sbin:/opt/erlang/bin:/usr/local/sbin:/usr/local/bin:/usr/sbin:/usr/bin:/sbin:/bin "$@" \
@@ -140,9 +141,10 @@ node_running() { [ -n "${UNSHARE[$1]:-}" ] && kill -0 "${UNSHARE[$1]}" 2>/dev/nu
 
 # node_exec N COMMAND…: as `kubectl exec` does.
 node_exec() {
-  local n=$1
+  local n=$1 user
   shift
-  nsenter --target "$(node_pid "$n")" --mount --pid --uts --ipc --net --root --wd --setuid 999 --setgid 999 \
+  user=$(node_user "$n")
+  nsenter --target "$(node_pid "$n")" --mount --pid --uts --ipc --net --root --wd --setuid "${user%:*}" --setgid "${user#*:}" \
     env -i POD_NAME="$STATEFUL_SET-$n" POD_NAMESPACE=test ENTENTE_HEADLESS=b-nodes ENTENTE_CLUSTER_DOMAIN=cluster.local \
     HOME=/tmp/rabbitmq LANG=C.UTF-8 PATH=/opt/rabbitmq/sbin:/opt/erlang/bin:/usr/sbin:/usr/bin:/sbin:/bin "$@"
 }

@@ -1,5 +1,5 @@
 #!/usr/bin/env bash
-# test.sh [smoke] [sql] [clients] [disks] [damage] [loss] [planned] [removal] [config] [formation]
+# test.sh [smoke] [sql] [clients] [disks] [damage] [loss] [planned] [removal] [config] [formation] [versions] [users]
 #
 # Tests the broker image with three nodes on this machine, without a cluster or a container runtime. Needs root,
 # buildah, curl, jq, iproute2 and util-linux. Builds the image first, if it is not the current one.
@@ -14,16 +14,18 @@
 #   removal    nodes that leave for good
 #   config     a configuration that RabbitMQ refuses
 #   formation  ROUNDS (default 10) formations from blank, with random delays and a node killed while it joins
+#   versions   which releases of RabbitMQ the build accepts
+#   users      nodes under any user id
 #
 # With arguments the parts run one after another. Without one all run, in lanes beside each other, each with three nodes of its own:
 # BESIDE (default 3) lanes at a time, which take 2 GiB of memory.
 #
-# KEEP=1 leaves logs of a failed run in place.
+# KEEP=1 leaves logs of a failed run in place. BROKER_ARCHIVE=FILE tests that image, and builds none.
 set -euo pipefail
 
 HERE=$(cd "$(dirname "${BASH_SOURCE[0]}")" && pwd)
 CACHE=${ENTENTE_CACHE:-$HOME/.cache/entente}
-IMAGES=$CACHE/images
+IMAGES=${ENTENTE_IMAGES:-$CACHE/images}
 ROUNDS=${ROUNDS:-10}
 BESIDE=${BESIDE:-3}
 # shellcheck source-path=SCRIPTDIR source=lib.sh
@@ -44,12 +46,16 @@ BESIDE=${BESIDE:-3}
 . "$HERE/loss.sh"
 # shellcheck source-path=SCRIPTDIR source=config.sh
 . "$HERE/config.sh"
+# shellcheck source-path=SCRIPTDIR source=versions.sh
+. "$HERE/versions.sh"
+# shellcheck source-path=SCRIPTDIR source=users.sh
+. "$HERE/users.sh"
 # shellcheck source-path=SCRIPTDIR source=lanes.sh
 . "$HERE/lanes.sh"
 
-PARTS=(smoke sql clients disks damage loss planned removal config formation)
+PARTS=(smoke sql clients disks damage loss planned removal config formation versions users)
 # The longest first. The second part of a lane goes on with the nodes of the first.
-LANES=("disks damage" "formation loss" "smoke planned" "sql clients removal config")
+LANES=("disks damage" "formation loss" "smoke versions planned users" "sql clients removal config")
 
 passed=0 failed=0
 declare -a UNSHARE=()
@@ -111,7 +117,7 @@ part=
 if [ -z "${ROOTFS_DIR:-}" ]; then
   BUILDER=buildah
   choose_builder
-  BUILDER=buildah "$HERE/images.sh" broker
+  if [ -z "${BROKER_ARCHIVE:-}" ]; then BUILDER=buildah "$HERE/images.sh" broker; fi
   nodes_sweep
 fi
 trap finish EXIT
