@@ -11,17 +11,21 @@ refuses_config() {
   check "and says why" log_says 0 "^entente: RabbitMQ refuses its configuration: $2"
 }
 
-OFF=track_qq_members_uids
+# Prints a feature flag that this release can run without: each release makes some of the earlier ones required.
+optional_flag() {
+  eval_on 0 'Flags = rabbit_feature_flags:list(all),
+    Needed = lists:append([maps:get(depends_on, Flag, []) || Flag <- maps:values(Flags)]),
+    lists:max([Name || Name := #{stability := stable, provided_by := rabbit} <- Flags] -- Needed).' | tr -d "'"
+}
 
 flag() { [ "$(api 0 GET feature-flags | jq -r --arg name "$1" '.[] | select(.name == $name).state')" = "$2" ]; }
 
-# turn_flags_on N: at once, and not when nobody goes back any more.
-turn_flags_on() {
-  eval_on "$1" 'application:set_env(rabbitmq_entente_nodes, flags_after, 0), rabbit_entente_flags ! look.' >/dev/null
-}
+reported_off() { [ "$(api 0 GET entente/feature-flags | jq -r '.disabled | join(" ")')" = "$1" ]; }
 
 part_config() {
-  local n
+  local n OFF
+  cluster
+  OFF=$(optional_flag)
   reset_all
   refuses_config 'consumer_timeuot = 1000' 'Conf file attempted to set unknown variable: consumer_timeuot$'
   refuses_config 'heartbeat = abc' 'Error transforming datatype for: heartbeat; "abc" cannot be converted'
@@ -31,7 +35,8 @@ part_config() {
   reset_all
   for n in 0 1 2; do node_start "$n" RABBITMQ_FEATURE_FLAGS=-"$OFF"; done
   timed "three nodes form one cluster" 90
-  check "a feature is off" flag "$OFF" disabled
-  for n in 0 1 2; do turn_flags_on "$n"; done
+  check "the feature $OFF is off" flag "$OFF" disabled
+  check "and is reported" reported_off "$OFF"
+  check "the operator can have it turned on" until_true 20 api 0 POST entente/feature-flags '{}'
   check "it is turned on" until_true 20 flag "$OFF" enabled
 }

@@ -9,6 +9,7 @@
 %% GET  /api/entente/depths?vhost=NAME&…  depth and traffic of the queues that this node leads, see rabbit_entente_depths
 %% GET  /api/entente/features     {"features": [name], "nodes": {node: [name]}}: what Clients may do beyond RabbitMQ's permissions, on all nodes and on
 %%                                each: `declare', `mqtt-sessions', `reply-queues', `send-by-name'. A node that answers 404 has none of it
+%% GET  /api/entente/feature-flags {"disabled": [name]}: RabbitMQ's stable feature flags that are off. A POST enables them
 %% POST /api/entente/messages     {"vhost", "queues": [name]}: how many messages each holds now; null where nobody can tell
 %% POST /api/entente/connections  {"node", "most"}: closes connections of clients
 %% POST /api/entente/removal      {"node"}: has a node that has no member of any queue leave for good; to be asked again while "state" is "stopping"
@@ -25,13 +26,14 @@
 -define(MOST, 1_000).
 -define(TIMEOUT, 5_000).
 
-dispatcher() -> [{"/entente/" ++ atom_to_list(What), ?MODULE, [What]} || What <- ['virtual-hosts', depths, features, queues, members, leaders, messages, connections, removal]].
+dispatcher() -> [{"/entente/" ++ atom_to_list(What), ?MODULE, [What]} || What <- ['virtual-hosts', 'feature-flags', depths, features, queues, members, leaders, messages, connections, removal]].
 
 web_ui() -> [].
 
 init(Request, [What]) -> {cowboy_rest, rabbit_mgmt_headers:set_common_permission_headers(Request, ?MODULE), {What, #context{}}}.
 
-allowed_methods(Request, {What, _} = State) when What =:= members; What =:= 'virtual-hosts' -> {[<<"GET">>, <<"HEAD">>, <<"POST">>, <<"OPTIONS">>], Request, State};
+allowed_methods(Request, {What, _} = State) when What =:= members; What =:= 'virtual-hosts'; What =:= 'feature-flags' ->
+    {[<<"GET">>, <<"HEAD">>, <<"POST">>, <<"OPTIONS">>], Request, State};
 allowed_methods(Request, {What, _} = State) when What =:= depths; What =:= queues; What =:= features -> {[<<"GET">>, <<"HEAD">>, <<"OPTIONS">>], Request, State};
 allowed_methods(Request, State) -> {[<<"POST">>, <<"OPTIONS">>], Request, State}.
 
@@ -66,6 +68,8 @@ to_json(Request, {'virtual-hosts', _} = State) ->
 to_json(Request, {depths, _} = State) ->
     Hosts = [Host || {<<"vhost">>, Host} <- cowboy_req:parse_qs(Request)],
     {json:encode(rabbit_entente_depths:local(Hosts)), Request, State};
+to_json(Request, {'feature-flags', _} = State) ->
+    {rabbit_json:encode(#{disabled => rabbit_entente_flags:disabled()}), Request, State};
 to_json(Request, {features, _} = State) ->
     Nodes = rabbit_entente_features:all(),
     {rabbit_json:encode(#{features => rabbit_entente_features:common(Nodes), nodes => Nodes}), Request, State};
@@ -86,6 +90,11 @@ queue(#{name := {resource, VirtualHost, queue, Name}, leader := Leader, members 
 
 label({resource, VirtualHost, queue, Name}) -> <<VirtualHost/binary, "/", Name/binary>>.
 
+accept_content(Request, {'feature-flags', Context} = State) ->
+    case rabbit_entente_flags:enable() of
+        ok -> {true, Request, State};
+        {error, Why} -> rabbit_mgmt_util:bad_request(Why, Request, Context)
+    end;
 accept_content(Request, {leaders, _} = State) ->
     each(<<"moves">>, fun move/1, fun rabbit_entente_leaders:move/1, <<"moves must be a list of {vhost, queue, to}, and to a node that runs">>,
          Request, State);

@@ -1,55 +1,26 @@
-%% Turns the feature flags on that an upgrade has brought, as its last step.
-%%
-%% RabbitMQ leaves new ones off, since nodes of the release before do not know them, and a later release refuses to start without them. Once they
-%% are on there is no way back. So it is done when all members have run the same release for an hour.
+%% The feature flags that an upgrade has left off. The operator decides when they are enabled, since there is no way back.
 -module(rabbit_entente_flags).
--behaviour(gen_server).
 
--export([start_link/0, due/3]).
--export([init/1, handle_call/3, handle_cast/2, handle_info/2]).
+-export([disabled/0, enable/0, is_one_release/1]).
 
--define(EVERY, 60_000).
 -define(TIMEOUT, 5_000).
-%% Seconds.
--define(AFTER, 3_600).
 
-start_link() -> gen_server:start_link({local, ?MODULE}, ?MODULE, [], []).
+%% Returns the stable flags that are off. It asks no other node.
+-spec disabled() -> [atom()].
+disabled() -> lists:sort(maps:keys(rabbit_feature_flags:list(disabled, stable))).
 
-init([]) ->
-    erlang:send_after(?EVERY, self(), look),
-    {ok, undefined}.
-
-handle_call(_Request, _From, State) -> {reply, {error, unknown}, State}.
-
-handle_cast(_Request, State) -> {noreply, State}.
-
-handle_info(look, State) ->
-    %% A member that does not answer is asked again the next time.
-    try look() catch _:_ -> ok end,
-    erlang:send_after(?EVERY, self(), look),
-    {noreply, State};
-handle_info(_Message, State) -> {noreply, State}.
-
-look() ->
-    Members = rabbit_nodes:list_members(),
-    After = application:get_env(rabbitmq_entente_nodes, flags_after, ?AFTER),
-    case maps:keys(rabbit_feature_flags:list(disabled, stable)) of
-        [_ | _] = Off when node() =:= hd(Members) ->
-            due([release(Member) || Member <- Members], length(Members), After) andalso turn_on(Off);
-        _ -> ok
+%% Enables all stable flags, if every member runs the same release.
+-spec enable() -> ok | {error, binary()}.
+enable() ->
+    case is_one_release(erpc:multicall(rabbit_nodes:list_members(), rabbit_misc, version, [], ?TIMEOUT)) andalso rabbit_feature_flags:enable_all() of
+        ok -> ok;
+        false -> {error, <<"not all members run the same release of RabbitMQ">>};
+        {error, Reason} -> {error, unicode:characters_to_binary(io_lib:format("~0tp", [Reason]))}
     end.
 
-release(Member) ->
-    {Up, _} = erpc:call(Member, erlang, statistics, [wall_clock], ?TIMEOUT),
-    {erpc:call(Member, rabbit_misc, version, [], ?TIMEOUT), Up div 1_000}.
-
-%% Whether every member has run the same release for so many seconds.
--spec due([{Version :: string(), Up :: non_neg_integer()}], Members :: pos_integer(), After :: non_neg_integer()) -> boolean().
-due(Releases, Members, After) ->
-    length(Releases) =:= Members
-        andalso length(lists:usort([Version || {Version, _} <- Releases])) =:= 1
-        andalso lists:all(fun({_, Up}) -> Up >= After end, Releases).
-
-turn_on(Off) ->
-    Outcome = rabbit_feature_flags:enable_all(),
-    logger:notice("feature flags that this release has brought are turned on: ~0p (~0p)", [Off, Outcome]).
+-spec is_one_release([{ok, Version :: string()} | {error | exit | throw, term()}]) -> boolean().
+is_one_release(Answers) ->
+    case lists:usort(Answers) of
+        [{ok, _}] -> true;
+        _ -> false
+    end.
