@@ -103,9 +103,14 @@ fn compare_lists(desired: &[Value], live: &[Value], quantities: bool, path: &mut
         let same = |live_value: &&Value| {
             keys.iter().all(|key| desired_value.get(key).is_none_or(|value| live_value.get(key) == Some(value)))
         };
-        match live.iter().find(same) {
-            Some(live_value) if !compare(desired_value, live_value, quantities, path) => {}
-            _ => return true,
+        // Several elements may have the same key, as terms of an affinity do.
+        let depth = path.len();
+        let differs = live.iter().filter(same).all(|live_value| {
+            path.truncate(depth);
+            compare(desired_value, live_value, quantities, path)
+        });
+        if differs {
+            return true;
         }
         path.pop();
     }
@@ -183,5 +188,12 @@ mod tests {
         assert_eq!(digest(&one), digest(&other));
         assert_ne!(digest(&one), digest(&json!({"a": 1})));
         assert_eq!(digest(&one).len(), 32);
+    }
+
+    #[test]
+    fn i6_elements_with_the_same_key_are_each_found() {
+        let terms = |second: &str| json!([{"topologyKey": "host", "app": "a"}, {"topologyKey": "host", "app": second}]);
+        assert_eq!(difference(&terms("b"), &terms("b")), None);
+        assert!(!is_subset(&terms("b"), &terms("c")));
     }
 }

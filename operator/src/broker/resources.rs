@@ -64,12 +64,13 @@ async fn apply_all(scope: Scope<'_>, live: Option<&StatefulSet>) -> Result<State
     apply(client, identity, &config_map::build(broker, identity, &inputs)).await?;
     apply(client, identity, &services::headless(broker, identity)).await?;
     apply(client, identity, &services::client(broker, identity)).await?;
+    apply(client, identity, &disruption_budget::build(broker, identity)).await?;
+    apply(client, identity, &network_policy::build(broker, identity, inputs.operator_namespace)).await?;
+    let (_, set) = apply(client, identity, &stateful_set::build(broker, identity, &inputs)).await?;
+    // Last, so that the nodes run also if a quota refuses a load balancer.
     match services::external(broker, identity) {
         Some(service) => drop(apply(client, identity, &service).await?),
         None => delete_owned::<Service>(client, identity, &names::external_service(identity.name)).await?,
     }
-    apply(client, identity, &disruption_budget::build(broker, identity)).await?;
-    apply(client, identity, &network_policy::build(broker, identity, inputs.operator_namespace)).await?;
-    let (_, set) = apply(client, identity, &stateful_set::build(broker, identity, &inputs)).await?;
     Ok(set)
 }

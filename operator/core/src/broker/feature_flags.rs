@@ -53,7 +53,7 @@ pub fn wait(declared: FeatureFlags, settled_since: Timestamp, conditions: &[Cond
         FeatureFlags::Hold => Some(Wait::Held),
         FeatureFlags::EnableAtOnce => None,
         FeatureFlags::EnableAfterAnHour => {
-            let announcement = conditions::get(conditions, FEATURE_FLAGS_ENABLED);
+            let announcement = conditions::get(conditions, FEATURE_FLAGS_ENABLED).filter(|condition| condition.reason != HELD);
             let announced = announcement.map_or(conditions::whole_second(now), |condition| condition.last_transition_time.0);
             let due = announced.max(settled_since).checked_add(NOTICE).unwrap_or(Timestamp::MAX);
             (now < due).then_some(Wait::Until(due))
@@ -80,6 +80,10 @@ pub fn write(conditions: &mut Vec<Condition>, state: &State, generation: Option<
         }
         Wait::Failed(error) => (FAILED, format!("could not be enabled, which is retried: {error}")),
     };
+    // The time of the condition is that of the announcement, not that of a hold before it.
+    if reason != HELD {
+        conditions.retain(|condition| condition.reason != HELD);
+    }
     let message = format!("RabbitMQ's new feature flags ({flags}) {what}");
     conditions::set(conditions, FEATURE_FLAGS_ENABLED, Status::False, reason, &message, generation, now);
 }
@@ -140,5 +144,16 @@ mod tests {
         let mut conditions = announced(0);
         write(&mut conditions, &State::Unknown, None, at(5));
         assert_eq!(conditions, announced(0));
+    }
+
+    #[test]
+    fn a_hold_that_is_dropped_by_mistake_leaves_an_hour() {
+        let mut conditions = Vec::new();
+        write(&mut conditions, &State::Pending { flags: Vec::new(), why: Wait::Held }, None, at(0));
+        for now in [500, 501] {
+            let why = wait(FeatureFlags::default(), at(0), &conditions, at(now)).unwrap();
+            assert_eq!(why, Wait::Until(at(560)));
+            write(&mut conditions, &State::Pending { flags: Vec::new(), why }, None, at(now));
+        }
     }
 }

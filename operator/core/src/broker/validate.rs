@@ -10,6 +10,7 @@ use entente_crds::condition::reasons;
 use entente_crds::units::DurationText;
 use entente_crds::{Broker, broker};
 use k8s_openapi::api::apps::v1::StatefulSet;
+use k8s_openapi::api::core::v1::PodSecurityContext;
 
 use super::certificate_hosts::{is_dns_label, normalize};
 use super::names::identity;
@@ -35,7 +36,7 @@ pub fn validate(broker: &Broker) -> Result<(), NotReady> {
         default: _,
         allowed_namespaces,
         placement,
-        pods: _,
+        pods,
         service: _,
         external_access,
         feature_flags: _,
@@ -64,6 +65,11 @@ pub fn validate(broker: &Broker) -> Result<(), NotReady> {
     validate_storage(storage, &mut problems);
     validate_tls(tls, &mut problems);
     validate_metadata(&broker.spec, &mut problems);
+    if pods.as_ref().and_then(|pods| pods.security_context.as_ref()).is_some_and(is_privileged) {
+        problems.add(
+            "pods.securityContext: the nodes run neither as root, nor unconfined, nor with another SELinux type, user or role",
+        );
+    }
     if let Some(access) = external_access {
         validate_external_access(access, tls, &mut problems);
     }
@@ -162,6 +168,18 @@ fn validate_metadata(spec: &BrokerSpec, problems: &mut Problems) {
             problems.add(format!("{field}: {key:?} is set by Entente; choose another key"));
         }
     }
+}
+
+/// Returns whether a security context would give more to whoever may create a Broker than a Broker needs.
+fn is_privileged(context: &PodSecurityContext) -> bool {
+    context.run_as_non_root == Some(false)
+        || context.run_as_user == Some(0)
+        || context.seccomp_profile.as_ref().is_some_and(|profile| profile.type_ == "Unconfined")
+        || context.app_armor_profile.as_ref().is_some_and(|profile| profile.type_ == "Unconfined")
+        || context
+            .se_linux_options
+            .as_ref()
+            .is_some_and(|options| options.type_.is_some() || options.user.is_some() || options.role.is_some())
 }
 
 fn validate_external_access(access: &broker::ExternalAccess, tls: &broker::Tls, problems: &mut Problems) {
@@ -315,6 +333,8 @@ mod tests {
             ("pods: \"entente.dev/broker\"", r#"{"pods": {"labels": {"entente.dev/broker": "x"}}}"#),
             ("service: \"app.kubernetes.io/name\"", r#"{"service": {"labels": {"app.kubernetes.io/name": "x"}}}"#),
             ("externalAccess: \"entente.dev/applied\"", r#"{"externalAccess": {"annotations": {"entente.dev/applied": "x"}}}"#),
+            ("as root", r#"{"pods": {"securityContext": {"runAsNonRoot": false}}}"#),
+            ("unconfined", r#"{"pods": {"securityContext": {"seccompProfile": {"type": "Unconfined"}}}}"#),
             ("needs TLS", r#"{"externalAccess": {}, "tls": {"mode": "Disabled"}}"#),
             ("type LoadBalancer", r#"{"externalAccess": {"type": "NodePort", "loadBalancerSourceRanges": ["192.0.2.0/24"]}}"#),
             ("without scheme and port", r#"{"tls": {"additionalNames": ["mq:5671"]}}"#),
