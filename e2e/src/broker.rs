@@ -15,6 +15,7 @@ use serde_json::{Value, json};
 
 use crate::cluster::Cluster;
 use crate::typed_sender::{Peer, TypedSender};
+use crate::wait::{seconds, wait_for};
 
 pub struct BrokerAccess {
     /// The client that the operator uses for administration.
@@ -119,8 +120,11 @@ impl BrokerAccess {
 
     /// Connects as another user, to send messages whose properties have any type.
     pub async fn typed_sender(&self, virtual_host: &str, user: (&str, &str), address: &str) -> Result<TypedSender> {
-        let peer = Peer { address: self.address.clone(), host: self.host.clone(), tls: client_config(self.ca.as_deref())? };
-        TypedSender::connect(peer, virtual_host, user, address).await
+        let connect = async || {
+            let peer = Peer { address: self.address.clone(), host: self.host.clone(), tls: client_config(self.ca.as_deref())? };
+            TypedSender::connect(peer, virtual_host, user, address).await.map(Some)
+        };
+        Ok(wait_for("the node knows the user", seconds(5), connect).await?.0)
     }
 
     /// Deletes a resource below `/api/`. Succeeds also if there is no such resource.
@@ -171,7 +175,8 @@ impl BrokerAccess {
         // Each request may reach another node, which may not know yet what the request before has created.
         for _ in 0..CATCH_UP_TRIES {
             let answer = self.call_once(method.clone(), path, body.as_ref()).await?;
-            if answer.0 != StatusCode::NOT_FOUND || body.is_none() {
+            let is_unknown = answer.0 == StatusCode::NOT_FOUND || answer.1.contains("vhost_or_user_not_found");
+            if !is_unknown || body.is_none() {
                 return Ok(answer);
             }
             tokio::time::sleep(Duration::from_millis(100)).await;

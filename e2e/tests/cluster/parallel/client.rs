@@ -284,6 +284,7 @@ async fn rights_that_are_taken_away_end_live_connections() -> Result<()> {
         patch(context, "web", json!({"spec": {"access": [parts]}})).await?;
         let closed = is_closed(&connection, seconds(10)).await?;
         println!("closed {closed:?} after the entry went");
+        is_ready(context, "web").await?;
         drop(receiver);
         must_be_refused(&binding, "what was taken away", async |it| it.receiver("/queues/orders", 1).await.map(drop)).await?;
         let connection = binding.connect().await?;
@@ -383,6 +384,9 @@ async fn what_somebody_changes_is_put_right() -> Result<()> {
         };
         works().await?;
         context.broker.delete(&format!("users/{user}")).await?;
+        // Another node may still know the user, and let it in.
+        wait_until("the user is made", seconds(15), async || Ok(context.broker.get(&format!("users/{user}")).await?.is_some()))
+            .await?;
         println!("a deleted user is back in {:?}", wait_until("the user is back", seconds(15), works).await?);
         context.broker.put(&format!("users/{user}"), json!({"password": "weak", "tags": "administrator"})).await?;
         // Without our tag it is somebody else's: nothing is changed until it is gone.
