@@ -4,13 +4,18 @@
 nameOverride: ""
 # Replaces the whole prefix of the names of objects.
 fullnameOverride: ""
-# Secrets of the release namespace with which images are pulled: [{name: my-registry}].
+# Secrets of the release namespace with which the operator and the Brokers there pull their images: [{name: my-registry}].
 imagePullSecrets: []
+# Who chooses the user and the groups of pods. Fixed: 65532 for the operator, 999 for RabbitMQ. Assigned: the cluster, as OpenShift
+# does. Auto: Assigned on OpenShift, Fixed elsewhere.
+userIds: Auto
+# Stop an installation if the cluster lacks a StorageClass, Secret, namespace or CRD that these values need.
+preflight: true
 
 operator:
   # One replica works; the others stand by and take over within seconds.
   replicas: 2
-  # `make images` builds the images; they are published nowhere yet. Push them to a registry of yours and name it here.
+  # A chart from `make publish` names the images that were published with it.
   image:
     repository: localhost/entente-operator
     # If empty: the chart's appVersion.
@@ -57,7 +62,7 @@ brokerNamespaces: []
 clients:
   # Namespaces in which Clients get their Secret. The operator reads, makes, changes and deletes Secrets there by name; it
   # never lists or watches them. Empty: the release namespace. "*": every namespace, which is wider: with it the operator's
-  # account can read each Secret of the cluster whose name it knows.
+  # account can read each Secret of the cluster whose name it knows. Teams can also opt in by themselves, with a RoleBinding.
   namespaces: []
 
 scaling:

@@ -93,11 +93,21 @@ helm.sh/chart: {{ printf "%s-%s" .Chart.Name .Chart.Version | replace "+" "_" }}
 {{- dict "all" (sortAlpha $plurals) | toYaml -}}
 {{- end -}}
 
+{{/* "true" if the cluster gives each pod its user and groups, and refuses others. */}}
+{{- define "entente.assignedUserIds" -}}
+{{- $mode := .Values.userIds | default "Auto" -}}
+{{- if or (eq $mode "Assigned") (and (eq $mode "Auto") (.Capabilities.APIVersions.Has "security.openshift.io/v1")) -}}
+true
+{{- end -}}
+{{- end -}}
+
 {{/* The same for the operator and the CRD Job: nothing that a pod does not need. */}}
 {{- define "entente.podSecurityContext" -}}
 runAsNonRoot: true
+{{- if not (include "entente.assignedUserIds" .) }}
 runAsUser: 65532
 runAsGroup: 65532
+{{- end }}
 seccompProfile:
   type: RuntimeDefault
 {{- end -}}

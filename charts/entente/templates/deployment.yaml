@@ -85,6 +85,20 @@ spec:
                   fieldPath: metadata.name
             - name: ENTENTE_BROKER_IMAGE
               value: {{ .Values.brokerImage | quote }}
+            {{- with .Values.imagePullSecrets }}
+            - name: ENTENTE_IMAGE_PULL_SECRETS
+              {{- $names := list }}
+              {{- range . }}{{ $names = append $names .name }}{{ end }}
+              value: {{ join "," $names | quote }}
+            {{- end }}
+            {{- if include "entente.assignedUserIds" . }}
+            - name: ENTENTE_ASSIGNED_USER_IDS
+              value: "true"
+            {{- end }}
+            - name: ENTENTE_SERVICE_ACCOUNT
+              value: {{ include "entente.serviceAccount" . | quote }}
+            - name: ENTENTE_CLIENTS_ROLE
+              value: {{ include "entente.operator" . }}-clients
             - name: ENTENTE_BROKER_NAMESPACES
               value: {{ ternary "*" (join "," $namespaces.names) $namespaces.everywhere | quote }}
             # With one for each thread, glibc keeps twice as much as is in use.

@@ -7,6 +7,10 @@
 - apiGroups: [""]
   resources: [configmaps, secrets, services]
   verbs: [get, list, watch, create, patch]
+# The Service for clients outside the cluster goes when spec.externalAccess does.
+- apiGroups: [""]
+  resources: [services]
+  verbs: [delete]
 - apiGroups: [policy]
   resources: [poddisruptionbudgets]
   verbs: [get, list, watch, create, patch]

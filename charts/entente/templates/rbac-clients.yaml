@@ -5,9 +5,8 @@
   resources: [secrets]
   verbs: [get, create, patch, delete]
 {{- end -}}
-{{- $names := .Values.clients.namespaces | default (list .Release.Namespace) -}}
-{{- if has "*" $names }}
-# clients.namespaces holds "*": every Secret of the cluster can be read and written by its name.
+{{- $names := .Values.clients.namespaces | default (list .Release.Namespace) }}
+# It allows nothing until it is bound. A team binds it in its own namespace to have Clients there.
 apiVersion: rbac.authorization.k8s.io/v1
 kind: ClusterRole
 metadata:
@@ -16,7 +15,9 @@ metadata:
     {{- include "entente.labels" . | nindent 4 }}
 rules:
   {{- include "entente.clientRules" . | nindent 2 }}
+{{- if has "*" $names }}
 ---
+# clients.namespaces holds "*": every Secret of the cluster can be read and written by its name.
 apiVersion: rbac.authorization.k8s.io/v1
 kind: ClusterRoleBinding
 metadata:

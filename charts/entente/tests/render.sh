@@ -87,8 +87,11 @@ defaults() {
   render
   check "every kind of the CRDs is in the operator's rules" \
     'named("ClusterRole"; "entente-operator").rules | map(select(.apiGroups == ["entente.dev"]).resources[]) | contains(["brokers", "clients", "queues", "servicecontracts", "subscriptions", "topics", "brokers/status", "clients/status", "queues/status", "servicecontracts/status", "subscriptions/status", "topics/status"])'
-  check "no ClusterRole reaches Secrets, workloads or a wildcard" \
-    'map(select(.kind == "ClusterRole").rules[] | select(.resources != ["pods"] or .verbs != ["list"]) | .apiGroups + .resources + .verbs | .[]) as $words
+  check "the ClusterRole that teams bind is bound by nobody else" \
+    'named("ClusterRole"; "entente-operator-clients").rules == named("Role"; "entente-operator-clients").rules
+     and all(.roleRef | .kind != "ClusterRole" or .name != "entente-operator-clients")'
+  check "no other ClusterRole reaches Secrets, workloads or a wildcard" \
+    'map(select(.kind == "ClusterRole" and .metadata.name != "entente-operator-clients").rules[] | select(.resources != ["pods"] or .verbs != ["list"]) | .apiGroups + .resources + .verbs | .[]) as $words
      | ["*", "secrets", "pods", "statefulsets", "deployments", "roles", "clusterroles", "escalate", "bind", "impersonate"] | all(. as $w | $words | index($w) | not)'
   check "ConfigMaps are read by name, and neither listed nor changed" \
     'named("ClusterRole"; "entente-operator").rules | map(select(.resources == ["configmaps"])) | length == 1 and .[0].verbs == ["get"]'
@@ -96,8 +99,8 @@ defaults() {
     'map(select(.kind == "Role" and ([.rules[].resources[]] | index("secrets")))) | map(.metadata.namespace) | unique == ["entente-system"]'
   check "Secrets of Clients are reached by name alone" \
     'named("Role"; "entente-operator-clients").rules == [{apiGroups: [""], resources: ["secrets"], verbs: ["get", "create", "patch", "delete"]}]'
-  check "what a Broker is made of can be made and changed, and never deleted" \
-    '[named("Role"; "entente-operator-brokers").rules[].verbs[]] | (index("patch") != null) and (index("delete") or index("deletecollection") or index("*") | not)'
+  check "what a Broker is made of can be made and changed, and but for Services never deleted" \
+    '[named("Role"; "entente-operator-brokers").rules[] | select(.resources != ["services"]).verbs[]] | (index("patch") != null) and (index("delete") or index("deletecollection") or index("*") | not)'
   check "pods are evicted, so that the disruption budget has the last word" \
     'named("Role"; "entente-operator-brokers").rules | any(.resources == ["pods/eviction"] and .verbs == ["create"]) and all(.resources != ["pods"] or .verbs == ["get", "list", "watch", "patch"])'
   check "the operator cannot make or delete the objects of users" \
@@ -126,7 +129,7 @@ defaults() {
     '(one("Deployment").spec.selector.matchLabels) as $s | one("PodDisruptionBudget").spec.selector.matchLabels == $s and (map(select(.kind == "Service").spec.selector) | length == 2 and all(. == $s))
      and (one("Deployment").spec.template.metadata.labels | contains($s)) and (one("Job").spec.template.metadata.labels | contains($s) | not)'
   check "the environment is what the operator reads" \
-    '[one("Deployment").spec.template.spec.containers[0].env[].name] | sort == ["ENTENTE_ADMISSION_CERTIFICATES", "ENTENTE_ADMISSION_LISTEN", "ENTENTE_ADMISSION_NAME", "ENTENTE_BROKER_IMAGE", "ENTENTE_BROKER_NAMESPACES", "ENTENTE_CLUSTER_DOMAIN", "ENTENTE_LISTEN", "ENTENTE_LOG", "ENTENTE_LOG_FORMAT", "ENTENTE_NAMESPACE", "ENTENTE_POD_NAME", "ENTENTE_RESYNC", "MALLOC_ARENA_MAX"]'
+    '[one("Deployment").spec.template.spec.containers[0].env[].name] | sort == ["ENTENTE_ADMISSION_CERTIFICATES", "ENTENTE_ADMISSION_LISTEN", "ENTENTE_ADMISSION_NAME", "ENTENTE_BROKER_IMAGE", "ENTENTE_BROKER_NAMESPACES", "ENTENTE_CLIENTS_ROLE", "ENTENTE_CLUSTER_DOMAIN", "ENTENTE_LISTEN", "ENTENTE_LOG", "ENTENTE_LOG_FORMAT", "ENTENTE_NAMESPACE", "ENTENTE_POD_NAME", "ENTENTE_RESYNC", "ENTENTE_SERVICE_ACCOUNT", "MALLOC_ARENA_MAX"]'
   check "the operator serves its own namespace" '[one("Deployment").spec.template.spec.containers[0].env[] | select(.name == "ENTENTE_BROKER_NAMESPACES").value] == ["entente-system"]'
   check "health and readiness are probed" 'one("Deployment").spec.template.spec.containers[0] | .livenessProbe.httpGet.path == "/healthz" and .readinessProbe.httpGet.path == "/readyz"'
   check "the default Broker outlives the release" 'one("Broker").metadata.annotations."helm.sh/resource-policy" == "keep"'
@@ -170,13 +173,20 @@ values() {
   check "without scaling there is no right to it" 'map(select(.metadata.name == "entente-operator-scaling")) == []'
   render --set 'clients.namespaces={*}'
   check "\"*\" gives the rights over Clients' Secrets in every namespace, without list and watch" \
-    'named("ClusterRole"; "entente-operator-clients").rules | length == 1 and .[0].verbs == ["get", "create", "patch", "delete"]'
+    'named("ClusterRoleBinding"; "entente-operator-clients").roleRef.name as $role | named("ClusterRole"; $role).rules | length == 1 and .[0].verbs == ["get", "create", "patch", "delete"]'
   render --set 'brokerNamespaces={*}'
   check "\"*\" gives the rights in every namespace" 'named("ClusterRole"; "entente-operator-brokers") and (map(select(.kind == "Role").metadata.name) | sort == ["entente-operator-admission", "entente-operator-clients", "entente-operator-lease", "entente-operator-relay"])'
   check "\"*\" is what the operator is told" '[one("Deployment").spec.template.spec.containers[0].env[] | select(.name == "ENTENTE_BROKER_NAMESPACES").value] == ["*"]'
   render --set operator.image.repository=reg.example:5000/e/operator --set operator.image.tag=9.9 --set brokerImage=reg.example/b:1 --set 'imagePullSecrets[0].name=pull'
   check "images are taken from the values" \
     '[workloads[].spec.template.spec | .containers[0].image, .imagePullSecrets[0].name] | unique == ["pull", "reg.example:5000/e/operator:9.9"]'
+  check "Brokers pull with the same Secrets" '[one("Deployment").spec.template.spec.containers[0].env[] | select(.name == "ENTENTE_IMAGE_PULL_SECRETS").value] == ["pull"]'
+  render --api-versions security.openshift.io/v1
+  check "OpenShift chooses the users of all pods" \
+    '(workloads | all(.spec.template.spec.securityContext | keys == ["runAsNonRoot", "seccompProfile"]))
+     and (one("Deployment").spec.template.spec.containers[0].env | any(. == {name: "ENTENTE_ASSIGNED_USER_IDS", value: "true"}))'
+  render --api-versions security.openshift.io/v1 --set userIds=Fixed
+  check "unless they are to be fixed" 'workloads | all(.spec.template.spec.securityContext.runAsUser == 65532)'
   render --set operator.image.tag= --set "operator.image.digest=sha256:$(printf '0%.0s' {1..64})"
   check "a digest wins over a tag" '[workloads[].spec.template.spec.containers[0].image | test("@sha256:0{64}$")] | all'
   render --set networkPolicy.enabled=true --set admission.enabled=false
@@ -330,7 +340,7 @@ with_cluster() {
   "$HELM" template render-test "$CHART" --namespace default --kube-version 1.35.0 --set networkPolicy.enabled=true --set 'scaling.podDeletionCost.namespaces={default}' --set keda.enabled=true --set dashboard.enabled=true --set defaultBroker.enabled="$with_broker" >"$WORK/all.yaml"
   if answer=$(server "$WORK/all.yaml"); then ok "API server: objects of the chart"; else bad "API server: objects of the chart" "$answer"; fi
   if [ "$with_broker" = true ]; then
-    for file in "$ROOT"/examples/{quickstart,orders-and-billing,orders-and-billing/jobs,dead-letters,dead-letters/jobs,autoscaling,autoscaling/jobs,contract-evolution}/*.yaml; do
+    for file in "$ROOT"/examples/{quickstart,failover,orders-and-billing,orders-and-billing/jobs,dead-letters,dead-letters/jobs,autoscaling,autoscaling/jobs,contract-evolution}/*.yaml; do
       sed -E 's/^( *)namespace: .*/\1namespace: default/' "$file" >"$WORK/example.yaml"
       if answer=$(server "$WORK/example.yaml"); then ok "API server: ${file##*/}"; else bad "API server: ${file##*/}" "$answer"; fi
     done
