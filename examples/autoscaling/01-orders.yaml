@@ -4,6 +4,15 @@ kind: Namespace
 metadata:
   name: kitchen
 ---
+# Lets the operator write the Secrets of Clients in this namespace.
+apiVersion: rbac.authorization.k8s.io/v1
+kind: RoleBinding
+metadata:
+  name: entente-clients
+  namespace: kitchen
+roleRef: {apiGroup: rbac.authorization.k8s.io, kind: ClusterRole, name: entente-operator-clients}
+subjects: [{kind: ServiceAccount, name: entente-operator, namespace: entente-system}]
+---
 apiVersion: entente.dev/v1alpha1
 kind: Queue
 metadata:
@@ -56,8 +65,6 @@ spec:
       terminationGracePeriodSeconds: 5
       securityContext:
         runAsNonRoot: true
-        runAsUser: 65532
-        runAsGroup: 65532
         seccompProfile:
           type: RuntimeDefault
       containers:

@@ -5,6 +5,15 @@ kind: Namespace
 metadata:
   name: payments
 ---
+# Lets the operator write the Secrets of Clients in this namespace.
+apiVersion: rbac.authorization.k8s.io/v1
+kind: RoleBinding
+metadata:
+  name: entente-clients
+  namespace: payments
+roleRef: {apiGroup: rbac.authorization.k8s.io, kind: ClusterRole, name: entente-operator-clients}
+subjects: [{kind: ServiceAccount, name: entente-operator, namespace: entente-system}]
+---
 apiVersion: entente.dev/v1alpha1
 kind: Queue
 metadata:

@@ -22,3 +22,11 @@ spec:
   # A message that fails waits ten seconds before its next try, and is a dead letter after the fifth.
   deliveryLimit: 5
   retryDelay: 10s
+  # One worker for each 200 messages that wait, at most three, and none after ten idle seconds.
+  scaling:
+    targetRef:
+      name: worker
+    messagesPerReplica: 200
+    minReplicas: 0
+    maxReplicas: 3
+    idleAfter: 10s

@@ -1,48 +1,44 @@
-# Sends 10,000 orders, and counts one as sent only when the broker has accepted it.
-#
-# It runs in the Broker's namespace and uses the Broker's admin user, to be short. A service has a Client, with
-# the least rights, in its own namespace: see examples/orders-and-billing. Do not copy the admin's Secret to services.
+# A Client may do what it lists, and nothing else. Its credentials are in the Secret `producer-binding`.
+apiVersion: entente.dev/v1alpha1
+kind: Client
+metadata:
+  name: producer
+  namespace: shop
+spec:
+  access:
+    - name: invoices
+      queueRef:
+        name: invoices
+      verbs: [Send]
+---
+# Sends 1,000 invoices, and counts one as sent only when the broker has accepted it.
 apiVersion: batch/v1
 kind: Job
 metadata:
-  name: orders-producer
-  namespace: entente-system
+  name: producer
+  namespace: shop
   labels:
-    app.kubernetes.io/name: orders-producer
+    app.kubernetes.io/name: producer
     app.kubernetes.io/part-of: entente-quickstart
 spec:
-  backoffLimit: 3
+  backoffLimit: 5
   template:
     metadata:
       labels:
-        app.kubernetes.io/name: orders-producer
+        app.kubernetes.io/name: producer
         app.kubernetes.io/part-of: entente-quickstart
     spec:
       restartPolicy: Never
       automountServiceAccountToken: false
       securityContext:
         runAsNonRoot: true
-        runAsUser: 65532
-        runAsGroup: 65532
         seccompProfile:
           type: RuntimeDefault
       containers:
-        - name: producer
+        - name: app
           image: localhost/entente-apps:dev
           imagePullPolicy: IfNotPresent
-          command: [entente-apps, produce, --queue, orders, --count, "10000", --timeout, 5m]
-          env:
-            - name: ENTENTE_AMQP_URI
-              value: amqps://main.entente-system.svc:5671
-            # The virtual host is named like the namespace of the Queue.
-            - name: ENTENTE_VHOST
-              value: shop
-            - name: ENTENTE_CA_FILE
-              value: /etc/entente/ca/ca.crt
-            - name: ENTENTE_USERNAME_FILE
-              value: /etc/entente/credentials/username
-            - name: ENTENTE_PASSWORD_FILE
-              value: /etc/entente/credentials/password
+          command: [entente-apps, produce, --binding, /bindings/broker, --entry, invoices, --count, "1000", --timeout, 5m]
           resources:
             requests:
               cpu: 10m
@@ -55,24 +51,10 @@ spec:
             capabilities:
               drop: [ALL]
           volumeMounts:
-            - name: ca
-              mountPath: /etc/entente/ca
-              readOnly: true
-            - name: credentials
-              mountPath: /etc/entente/credentials
+            - name: broker
+              mountPath: /bindings/broker
               readOnly: true
       volumes:
-        - name: ca
+        - name: broker
           secret:
-            secretName: main-tls
-            items:
-              - key: ca.crt
-                path: ca.crt
-        - name: credentials
-          secret:
-            secretName: main-admin
-            items:
-              - key: username
-                path: username
-              - key: password
-                path: password
+            secretName: producer-binding

@@ -1,48 +1,48 @@
-# Receives 10,000 orders, accepts each, and ends well only if none is missing.
-#
-# It runs in the Broker's namespace and uses the Broker's admin user, to be short. A service has a Client, with
-# the least rights, in its own namespace: see examples/orders-and-billing. Do not copy the admin's Secret to services.
-apiVersion: batch/v1
-kind: Job
+# The worker that receives the invoices, and its Client.
+apiVersion: entente.dev/v1alpha1
+kind: Client
 metadata:
-  name: orders-consumer
-  namespace: entente-system
+  name: worker
+  namespace: shop
+spec:
+  access:
+    - name: invoices
+      queueRef:
+        name: invoices
+      verbs: [Receive]
+---
+# No replicas are declared: their number is Entente's. (A number here would be set again with each apply.) Without the field
+# Kubernetes begins with one.
+apiVersion: apps/v1
+kind: Deployment
+metadata:
+  name: worker
+  namespace: shop
   labels:
-    app.kubernetes.io/name: orders-consumer
+    app.kubernetes.io/name: worker
     app.kubernetes.io/part-of: entente-quickstart
 spec:
-  backoffLimit: 3
+  selector:
+    matchLabels:
+      app.kubernetes.io/name: worker
   template:
     metadata:
       labels:
-        app.kubernetes.io/name: orders-consumer
+        app.kubernetes.io/name: worker
         app.kubernetes.io/part-of: entente-quickstart
     spec:
-      restartPolicy: Never
       automountServiceAccountToken: false
+      terminationGracePeriodSeconds: 5
       securityContext:
         runAsNonRoot: true
-        runAsUser: 65532
-        runAsGroup: 65532
         seccompProfile:
           type: RuntimeDefault
       containers:
-        - name: consumer
+        - name: worker
           image: localhost/entente-apps:dev
           imagePullPolicy: IfNotPresent
-          command: [entente-apps, consume, --queue, orders, --count, "10000", --timeout, 5m]
-          env:
-            - name: ENTENTE_AMQP_URI
-              value: amqps://main.entente-system.svc:5671
-            # The virtual host is named like the namespace of the Queue.
-            - name: ENTENTE_VHOST
-              value: shop
-            - name: ENTENTE_CA_FILE
-              value: /etc/entente/ca/ca.crt
-            - name: ENTENTE_USERNAME_FILE
-              value: /etc/entente/credentials/username
-            - name: ENTENTE_PASSWORD_FILE
-              value: /etc/entente/credentials/password
+          # 20 ms for an invoice, and one at a time, so that a worker that comes later finds work.
+          command: [entente-apps, consume, --binding, /bindings/broker, --entry, invoices, --delay, 20ms, --credit, "1"]
           resources:
             requests:
               cpu: 10m
@@ -55,24 +55,10 @@ spec:
             capabilities:
               drop: [ALL]
           volumeMounts:
-            - name: ca
-              mountPath: /etc/entente/ca
-              readOnly: true
-            - name: credentials
-              mountPath: /etc/entente/credentials
+            - name: broker
+              mountPath: /bindings/broker
               readOnly: true
       volumes:
-        - name: ca
+        - name: broker
           secret:
-            secretName: main-tls
-            items:
-              - key: ca.crt
-                path: ca.crt
-        - name: credentials
-          secret:
-            secretName: main-admin
-            items:
-              - key: username
-                path: username
-              - key: password
-                path: password
+            secretName: worker-binding

@@ -130,6 +130,9 @@ async fn receive_all(
                 // Counts only accepted messages: the broker delivers the others again.
                 if receiver.accept(&delivery).await? {
                     counts.add(&delivery);
+                    if counts.received == 1 {
+                        tracing::info!("received the first message");
+                    }
                 }
             }
             () = sleep_until(progress.due()) => {}
