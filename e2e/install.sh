@@ -6,10 +6,10 @@ set -euo pipefail
 use_cluster
 
 say "images into the nodes"
-e2e/cluster/load-image.sh "$CACHE"/images/{broker,operator,apps}.tar | sed 's/^/    /'
+e2e/cluster/load-image.sh "$IMAGES"/{broker,operator,apps}.tar | sed 's/^/    /'
 
 # The tag stays the same when the image changes: an annotation that follows the image restarts the pods.
-image=$(tar -xOf "$CACHE/images/operator.tar" manifest.json | sha256sum | cut -c1-16)
+image=$(tar -xOf "$IMAGES/operator.tar" manifest.json | sha256sum | cut -c1-16)
 values=()
 for file in "$@"; do values+=(--values "$file"); done
 say "chart"

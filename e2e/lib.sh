@@ -4,6 +4,7 @@
 
 ROOT=$(cd "$(dirname "${BASH_SOURCE[0]}")/.." && pwd)
 CACHE=${ENTENTE_CACHE:-$HOME/.cache/entente}
+IMAGES=${ENTENTE_IMAGES:-$CACHE/images}
 ENV_FILE=/var/lib/entente-e2e/env
 SYSTEM=entente-system
 # Another selection of packages would have other features, and compile the dependencies again.
@@ -84,6 +85,16 @@ wait_ready() {
   note "$((SECONDS - begin)) s  $kind/$name is Ready"
 }
 
+# completed JOB NAMESPACE: waits for a Job, and shows the last line of each container.
+completed() {
+  if ! kubectl -n "$2" wait --for=condition=Complete "job/$1" --timeout=300s >/dev/null; then
+    kubectl -n "$2" describe "job/$1" >&2
+    kubectl -n "$2" logs "job/$1" --all-containers --prefix --tail=30 >&2 || true
+    die "the Job $1 did not complete"
+  fi
+  kubectl -n "$2" logs "job/$1" --all-containers --tail=1 | sed "s|^|    $1: |"
+}
+
 # patch_all KIND PATCH: one that goes at this very moment is fine.
 patch_all() {
   kubectl get "$1.entente.dev" -A -o json | jq -r '.items[] | "\(.metadata.namespace) \(.metadata.name)"' | while read -r namespace name; do
@@ -94,7 +105,7 @@ patch_all() {
 # Every kind of ours, in an order in which they can be deleted.
 KINDS=(clients subscriptions servicecontracts topics queues brokers)
 
-# What an earlier demo, test or benchmark left in the cluster. Brokers last: the operator that finishes the deletion of the others is still there.
+# What an earlier test or benchmark left in the test cluster. Brokers last: the operator that finishes the deletion of the others is still there.
 remove_installation() {
   local kind there=()
   # An older version may lack some.
@@ -113,6 +124,6 @@ remove_installation() {
   done
   helm -n "$SYSTEM" uninstall entente --ignore-not-found --wait >/dev/null 2>&1 || true
   kubectl get namespaces -l entente.dev/e2e -o name | xargs -r kubectl delete --timeout=60s >/dev/null
-  kubectl delete namespace "$SYSTEM" shop orders billing payments kitchen parcels tracking --ignore-not-found --timeout=120s >/dev/null
+  kubectl delete namespace "$SYSTEM" shop orders billing payments kitchen ledger parcels tracking --ignore-not-found --timeout=120s >/dev/null
   kubectl delete crd "${KINDS[@]/%/.entente.dev}" --ignore-not-found --timeout=30s >/dev/null
 }

@@ -12,7 +12,7 @@ check() { # WHAT COMMAND…
   shift
   if out=$("$@" 2>&1); then passed=$((passed + 1)); echo "ok    $what"; else failed=$((failed + 1)); echo "FAIL  $what"; echo "      ${out//$'\n'/$'\n      '}"; fi
 }
-image=$(tar -xOf "$CACHE/images/operator.tar" manifest.json | sha256sum | cut -c1-16)
+image=$(tar -xOf "$IMAGES/operator.tar" manifest.json | sha256sum | cut -c1-16)
 upgrade() { install_from charts/entente "$@"; }
 install_from() {
   helm upgrade --install entente "$1" -n "$SYSTEM" --values e2e/values.yaml --set-string "operator.podAnnotations.image-archive=$image" --wait --timeout 3m "${@:2}"

@@ -1,3 +1,0 @@
-# Values of the chart for the demo.
-clients:
-  namespaces: [orders, billing, payments, kitchen, parcels, tracking]
