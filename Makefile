@@ -15,16 +15,29 @@ help: ## this list
 	@grep -hE '^[a-z0-9-]+:.*## ' $(MAKEFILE_LIST) | sed -E 's/^([a-z0-9-]+):[^#]*## /\1\t/' | while IFS=$$'\t' read -r name text; do printf '  make %-18s %s\n' "$$name" "$$text"; done
 
 .PHONY: demo
-demo: ## from nothing to messages that flow: cluster, images, chart, quickstart, orders and billing, dead letters, autoscaling
+demo: ## from nothing to messages that flow: images, chart and every example; CLUSTER=current|kind|packages, CONTEXT, REGISTRY
 	@$(TIMED) "demo" e2e/demo.sh
+
+.PHONY: demo-down
+demo-down: ## removes what the demo has made
+	@$(TIMED) "removal of the demo" e2e/demo.sh down
+
+.PHONY: publish
+publish: $(if $(PLATFORMS),,$(if $(REGISTRY),images)) ## pushes images, with SBOM and provenance, and the chart to REGISTRY=host/path; VERSION, PLATFORMS
+	@$(TIMED) "publication" broker-image/build/publish.sh
 
 .PHONY: test
 test: ## every check there is, against a fresh cluster; ends with "N passed, N failed"
 	@$(TIMED) "test" e2e/test.sh
 
 .PHONY: test-release
-test-release: ## the same before a release: what only repeats, more often
+test-release: ## the same before a release: what only repeats, more often, and test-install
 	@ENTENTE_E2E_REST=180 ROUNDS=10 $(TIMED) "test-release" e2e/test.sh
+	@$(MAKE) test-install
+
+.PHONY: test-install
+test-install: images ## installation as on a company's cluster, each part on a new test cluster; PARTS="manual hardened …"
+	@$(TIMED) "test-install" e2e/installation/run.sh $(PARTS)
 
 .PHONY: check
 check: ## what needs no cluster: format, lints, drift, licences, chart and unit tests
@@ -51,8 +64,8 @@ test-clients: cluster-up images install ## client libraries of others, each as i
 	@$(TIMED) "client libraries" e2e/clients/matrix.sh
 
 .PHONY: test-readme
-test-readme: cluster-up images install ## every command of the README as it stands, but for make test; removes the cluster
-	@$(TIMED) "README" e2e/readme.sh all
+test-readme: images ## every command of the README as it stands, but for make test; removes the cluster
+	@$(TIMED) "README" e2e/installation/run.sh quickstart demo
 
 .PHONY: test-keda
 test-keda: cluster-up images install ## a real KEDA scales the example by the external scaler; compiles KEDA once
@@ -61,6 +74,10 @@ test-keda: cluster-up images install ## a real KEDA scales the example by the ex
 .PHONY: bench-clients
 bench-clients: cluster-up images install ## what the broker's checks cost Clients that send by a Queue's name; target/bench/clients.json
 	@$(TIMED) "bench-clients" e2e/clients/bench.sh
+
+.PHONY: bench-install
+bench-install: cluster-up images ## from helm install to the first message received, in turns with three bare nodes; TURNS; target/bench/install.json
+	@$(TIMED) "bench-install" e2e/installation/with-registry.sh e2e/installation/bench.sh
 
 .PHONY: bench-look
 bench-look: cluster-up images install ## how long a look at 10,000 dead letters takes, and what it costs their Queue; target/bench/look.json

@@ -160,7 +160,7 @@ if part "installation" e2e/install.sh e2e/values.yaml; then
   part "end to end" e2e/run.sh || true
   part "client libraries" e2e/clients/matrix.sh || true
   part "upgrade and uninstallation" e2e/upgrade.sh || true
-  part "commands of the README" e2e/readme.sh || true
+  part "README and quickstart" e2e/installation/with-registry.sh e2e/installation/quickstart.sh || true
 fi
 part "broker image" env "ROUNDS=${ROUNDS:-3}" broker-image/build/test.sh || true
 say "lints and unit tests, which ran beside the others"

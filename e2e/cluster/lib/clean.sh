@@ -12,6 +12,7 @@ clean() {
   clean_network
   clean_iptables iptables
   clean_iptables ip6tables
+  if [ -e "$STATE/log/firewall0.log" ]; then ipset list -n | grep -E '^KUBE-(SRC|DST)-' | xargs -rn1 ipset destroy || true; fi
   remove_cgroup "$CGROUP"
   clean_shim_sockets
   clean_log_links

@@ -1,8 +1,6 @@
 # shellcheck shell=bash
 # etcd, API server, controller manager and scheduler, on the host's network.
 
-K="$BIN/hyperkube"
-
 start_etcd() {
   # No fsync: this data dies with the machine anyway, and a disk shared with builds would make every write slow.
   spawn etcd control-plane "$BIN/etcd" --data-dir "$STATE/etcd" --unsafe-no-fsync --log-level warn \
@@ -10,10 +8,11 @@ start_etcd() {
 }
 
 start_apiserver() {
-  local p=$STATE/pki
+  local p=$STATE/pki further
+  read -ra further <<<"${APISERVER_FLAGS:-}"
   # The two default tolerations: pods leave a node that is cut off after 20 s, not after 5 min.
   # One audit file without rotation: tests count lines in it.
-  spawn apiserver control-plane "$K" kube-apiserver \
+  spawn apiserver control-plane "$HYPERKUBE" kube-apiserver \
     --etcd-servers=http://127.0.0.1:2379 --bind-address=0.0.0.0 --advertise-address="$NODE_NET.1" --secure-port=6443 \
     --service-cluster-ip-range="$SERVICE_CIDR" --allow-privileged=true \
     --authorization-mode=Node,RBAC --enable-admission-plugins=NodeRestriction \
@@ -28,19 +27,19 @@ start_apiserver() {
     --proxy-client-cert-file="$p/front-proxy.crt" --proxy-client-key-file="$p/front-proxy.key" \
     --default-not-ready-toleration-seconds=20 --default-unreachable-toleration-seconds=20 \
     --audit-policy-file="$STATE/audit-policy.yaml" --audit-log-path="$STATE/log/audit.log" \
-    --audit-log-maxsize=2000 --audit-log-maxbackup=1
+    --audit-log-maxsize=2000 --audit-log-maxbackup=1 "${further[@]}"
 }
 
 start_controllers() {
   local kc=$STATE/controller-manager.kubeconfig sc=$STATE/scheduler.kubeconfig
   # No leader election: there is one of each, and it would write a lease every two seconds.
   # A node counts as lost after 16 s without a heartbeat (the kubelets send one every 4 s).
-  spawn controller-manager control-plane "$K" kube-controller-manager --kubeconfig="$kc" \
+  spawn controller-manager control-plane "$HYPERKUBE" kube-controller-manager --kubeconfig="$kc" \
     --authentication-kubeconfig="$kc" --authorization-kubeconfig="$kc" --leader-elect=false --use-service-account-credentials \
     --service-account-private-key-file="$STATE/pki/sa.key" --root-ca-file="$STATE/pki/ca.crt" \
     --cluster-signing-cert-file="$STATE/pki/ca.crt" --cluster-signing-key-file="$STATE/pki/ca.key" \
     --node-monitor-period=2s --node-monitor-grace-period=16s
-  spawn scheduler control-plane "$K" kube-scheduler --kubeconfig="$sc" \
+  spawn scheduler control-plane "$HYPERKUBE" kube-scheduler --kubeconfig="$sc" \
     --authentication-kubeconfig="$sc" --authorization-kubeconfig="$sc" --leader-elect=false
 }
 

@@ -7,7 +7,7 @@ take_lock() {
 }
 
 # What the running cluster was made of. The text of the scripts is not part of it: editing one must not cost anybody a running cluster.
-cluster_key() { echo "1 $NODE_COUNT $(cat "$BIN/hyperkube.key" "$IMAGES/coredns.tar.key" "$IMAGES/local-path-provisioner.tar.key" | tr '\n' ' ')"; }
+cluster_key() { echo "2 $NODE_COUNT $HYPERKUBE ${APISERVER_FLAGS:-} $(cat "$BIN/hyperkube.key" "$IMAGES/coredns.tar.key" "$IMAGES/local-path-provisioner.tar.key" | tr '\n' ' ')"; }
 
 daemons() {
   local n

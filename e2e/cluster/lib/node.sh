@@ -24,6 +24,8 @@ disable_tcp_service = true
 # A container may not have CAP_SYS_RESOURCE: then nothing may ask for a lower OOM score than it has.
 restrict_oom_score_adj = true
 netns_mounts_under_state_dir = true
+[plugins."io.containerd.grpc.v1.cri".registry]
+config_path = "$STATE/registries"
 [plugins."io.containerd.grpc.v1.cri".cni]
 bin_dir = "$(cni_bin)"
 conf_dir = "$d/cni"
@@ -80,7 +82,7 @@ enforceNodeAllocatable: [pods]
 oomScoreAdj: 0
 localStorageCapacityIsolation: true
 CFG
-  spawn_on "$n" kubelet "$BIN/hyperkube" kubelet --config "$d/kubelet.yaml" --kubeconfig "$STATE/node$n.kubeconfig" \
+  spawn_on "$n" kubelet "$HYPERKUBE" kubelet --config "$d/kubelet.yaml" --kubeconfig "$STATE/node$n.kubeconfig" \
     --hostname-override "node$n" --node-ip "$(node_ip "$n")" --root-dir "$d/kubelet" --cert-dir "$d/kubelet/pki" \
     --node-labels "topology.kubernetes.io/zone=${ZONES[$((n % ${#ZONES[@]}))]},topology.kubernetes.io/region=local"
 }
@@ -88,7 +90,7 @@ CFG
 start_proxy() {
   local n=$1
   # The sysctls of connection tracking are the host's, and left as they are.
-  spawn_on "$n" proxy "$BIN/hyperkube" kube-proxy --kubeconfig "$STATE/proxy.kubeconfig" --hostname-override "node$n" \
+  spawn_on "$n" proxy "$HYPERKUBE" kube-proxy --kubeconfig "$STATE/proxy.kubeconfig" --hostname-override "node$n" \
     --proxy-mode iptables --cluster-cidr "$POD_CIDR" --oom-score-adj 0 --iptables-localhost-nodeports=false --iptables-sync-period 10s \
     --iptables-min-sync-period 200ms --conntrack-max-per-core 0 --conntrack-tcp-timeout-established 0s --conntrack-tcp-timeout-close-wait 0s
 }

@@ -42,15 +42,26 @@ programs() {
   note "ready after $(seconds $(($(now_ms) - begin)))"
 }
 
-# fetched FOLDER: puts hyperkube and helm there. With packages, hyperkube runs each program of Kubernetes by its name.
-fetched() {
-  local folder=$1 sum package
+# unpack_packages LIST FOLDER: puts the programs of conda-forge's packages into FOLDER/bin.
+unpack_packages() {
+  local folder=$2 sum package
   [ "$(uname -m)" = x86_64 ] || return 1
   while read -r sum package; do
     curl -sSfL --retry 2 -m 300 -o "$folder/package" "$CONDA_FORGE/$package" &&
       sha256sum --check --quiet <<<"$sum  $folder/package" &&
       unzip -p "$folder/package" 'pkg-*' | zstd -dc | tar x -C "$folder" bin || return 1
-  done <"$CLUSTER_DIR/programs/packages"
+  done <"$1"
+}
+
+# module_source MODULE@VERSION CHECKSUM: downloads a Go module, and prints its folder.
+module_source() {
+  go -C / mod download -json "$1" | jq -er --arg sum "$2" 'select(.Sum == $sum).Dir' || die "$1 cannot be had with the checksum $2"
+}
+
+# fetched FOLDER: puts hyperkube and helm there. With packages, hyperkube runs each program of Kubernetes by its name.
+fetched() {
+  local folder=$1
+  unpack_packages "$CLUSTER_DIR/programs/packages" "$folder" || return 1
   mv "$folder/bin/helm" "$folder/helm"
   cat >"$folder/hyperkube" <<'END'
 #!/bin/sh

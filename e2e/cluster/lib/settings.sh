@@ -19,6 +19,8 @@ LOCK=/run/lock/entente-e2e.lock
 CACHE=${ENTENTE_CACHE:-$HOME/.cache/entente}
 BIN=$CACHE/bin
 IMAGES=$CACHE/images
+# Runs a program of Kubernetes by its name. other-kubernetes.sh has those of other versions.
+HYPERKUBE=${HYPERKUBE:-$BIN/hyperkube}
 
 NODE_COUNT=3
 ZONES=(zone-a zone-b zone-c)
