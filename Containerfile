@@ -6,7 +6,7 @@
 #
 #   --secret id=cargo-config,src=$HOME/.cargo/config.toml --secret id=extra-ca,src=company.crt
 #
-# --platform linux/arm64 is untried. Compilers run on the builder's own processor; the last step of the broker needs QEMU.
+# --platform linux/arm64 is untried, and meant for Docker. Compilers run on the builder's own processor; the broker's last step needs QEMU.
 
 # Its Rust is that of rust-toolchain.toml, and its glibc no newer than that of RUNTIME_BASE.
 ARG RUST_BASE=docker.io/library/rust:1.95.0-bookworm@sha256:6258907abe69656e41cd992e0b705cdcfabcbbe3db374f92ed2d47121282d4a1
@@ -34,7 +34,8 @@ RUN --mount=type=cache,id=entente-cargo,target=/cache,sharing=locked \
 FROM scratch AS prebuilt
 COPY entente-* /out/
 
-FROM ${BINARIES} AS binaries
+# The default once more: buildah 1.28 does not see that of the ARG when it works out which stages it needs.
+FROM ${BINARIES:-compiled} AS binaries
 
 # Erlang's compiled modules are the same for every processor.
 FROM --platform=$BUILDPLATFORM ${BROKER_BASE} AS plugins

@@ -28,5 +28,6 @@ fi
 
 # Cargo goes by the times of files, and the cache may hold what was compiled later from another checkout.
 find . -name '*.rs' -exec touch {} +
-CARGO_HOME=$cache/home cargo build "$@" -p entente-operator -p entente-apps --bin entente-operator --bin entente-apps
+# With --workspace the dependencies have the features that they are tested with.
+CARGO_HOME=$cache/home cargo build "$@" --workspace --bin entente-operator --bin entente-apps
 install -D -m 755 -t "$output" "$cache/target/$target/release/entente-operator" "$cache/target/$target/release/entente-apps"
