@@ -55,7 +55,7 @@ arguments() {
 
 # Docker knows itself what has changed. This way needs no more than macOS has: bash 3, and none of GNU's tools.
 with_docker() {
-  local name=$1 tag=localhost/entente-$1:dev build=(docker build)
+  local name=$1 tag=localhost/entente-$1:dev build=(docker build) BEGUN=$SECONDS
   if [ -n "${REBUILD:-}" ]; then build+=(--no-cache); fi
   if [ -n "${IMAGE_PLATFORM:-}" ]; then build+=(--platform "$IMAGE_PLATFORM"); fi
   if [ -n "${CARGO_CONFIG:-}" ]; then build+=(--secret "id=cargo-config,src=$CARGO_CONFIG"); fi

@@ -50,7 +50,7 @@ tree_hash() {
     sha256sum | cut -c1-16
 }
 
-# cached NAME KEY COMMAND…: runs COMMAND with the file to write, unless the archive was made from KEY.
+# cached NAME KEY COMMAND…: runs COMMAND with the file to write, unless the archive was made from KEY. BEGUN: when the work began, if earlier.
 cached() {
   local name=$1 key=$2 file=$IMAGES/$1.tar begin
   shift 2
@@ -58,7 +58,7 @@ cached() {
     echo "$name: unchanged ($file)"
     return 0
   fi
-  begin=$SECONDS
+  begin=${BEGUN:-$SECONDS}
   rm -f "$file.key" "$file.part"
   "$@" "$file.part"
   # Renamed over: whoever reads the old archive goes on reading it.
