@@ -35,7 +35,8 @@ use crate::controller::triggers::{affected_by, in_namespaces};
 use crate::foreground::Foreground;
 use crate::k8s::throttle::Throttle;
 use crate::k8s::watch::{
-    Watched, broker_fingerprint, contract_fingerprint, namespace_fingerprint, spec_fingerprint, topic_fingerprint,
+    Watched, broker_fingerprint, contract_fingerprint, namespace_fingerprint, queue_fingerprint, spec_fingerprint,
+    topic_fingerprint,
 };
 use crate::metrics::Metrics;
 use crate::orphans::OrphanController;
@@ -144,7 +145,7 @@ impl Watches {
         let watches = Self {
             brokers: Watched::start(client, broker_fingerprint),
             namespaces: Watched::start(client, namespace_fingerprint),
-            queues: Watched::start(client, spec_fingerprint),
+            queues: Watched::start(client, queue_fingerprint),
             topics: Watched::start(client, topic_fingerprint),
             subscriptions: Watched::start(client, spec_fingerprint),
             clients: Watched::start(client, spec_fingerprint),

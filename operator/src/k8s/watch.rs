@@ -8,7 +8,7 @@ use std::sync::{Arc, Mutex, PoisonError};
 use entente_core::broker::external::why_unusable;
 use entente_core::conditions::{get, is_true};
 use entente_crds::condition::types;
-use entente_crds::{Broker, ServiceContract, Topic};
+use entente_crds::{Broker, Queue, ServiceContract, Topic};
 use futures::channel::mpsc::{UnboundedSender, unbounded};
 use futures::future::ready;
 use futures::{Stream, StreamExt};
@@ -158,6 +158,12 @@ pub fn spec_fingerprint<K: Resource>(object: &K) -> String {
     format!("{:?} {:?}", object.meta().uid, object.meta().generation)
 }
 
+/// Returns what Clients depend on in a Queue: the spec, and whether it is ready. They can send only once its queue exists.
+pub fn queue_fingerprint(queue: &Queue) -> String {
+    let ready = queue.status.as_ref().is_some_and(|status| is_true(&status.conditions, types::READY));
+    format!("{} {ready}", spec_fingerprint(queue))
+}
+
 /// Returns what other objects depend on in a Broker: the spec, whether it is ready and supports filters, what prevents its use, and whether it
 /// is being deleted.
 pub fn broker_fingerprint(broker: &Broker) -> String {
@@ -257,5 +263,16 @@ mod tests {
         };
         assert_ne!(broker_fingerprint(&broker(1)), broker_fingerprint(&broker(2)));
         assert_eq!(broker_fingerprint(&broker(2)), broker_fingerprint(&broker(2)));
+    }
+
+    #[test]
+    fn clients_hear_of_a_queue_that_becomes_ready() {
+        let fingerprint = |status: &str, message: &str| {
+            let ready = serde_json::json!({"type": "Ready", "status": status, "reason": "R", "message": message, "lastTransitionTime": "2026-01-01T00:00:00Z"});
+            let queue = serde_json::json!({"metadata": {}, "spec": {}, "status": {"conditions": [ready]}});
+            queue_fingerprint(&serde_json::from_value(queue).unwrap())
+        };
+        assert_ne!(fingerprint("False", "a"), fingerprint("True", "a"));
+        assert_eq!(fingerprint("True", "a"), fingerprint("True", "b"));
     }
 }

@@ -8,7 +8,7 @@ pub mod context;
 pub mod delete;
 pub mod fresh_counts;
 pub mod locate;
-pub mod partitions;
+pub mod partition_growth;
 pub mod reconcile;
 pub mod requeue_intervals;
 

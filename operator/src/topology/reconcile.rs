@@ -24,9 +24,9 @@ use tokio::sync::MutexGuard;
 
 use super::context::Context;
 use super::locate::{Location, TopologyController};
-use super::partitions::{Added, add_partitions};
+use super::partition_growth::{Added, add_partitions};
 use super::requeue_intervals::{HOLD_BACK, MAX_HOLD_BACK, OUTAGE_REQUEUE, REPLAY_PROGRESS, RESYNC, WAIT};
-use super::{delete, fresh_counts, partitions};
+use super::{delete, fresh_counts, partition_growth};
 use crate::controller::missed_finalizer::clean_up;
 use crate::controller::reconciler::Retryable;
 use crate::controller::{finalizer, status};
@@ -408,7 +408,7 @@ impl<'a, K: TopologyController> Reconciliation<'a, K> {
     fn next_reconcile(&self, added: Added, usable: &Desired, complete: &Desired) -> Action {
         let has_waiting_bindings = self.has_waiting_bindings(usable) || self.has_waiting_bindings(complete);
         match added {
-            Added::Waiting => Action::requeue(partitions::CHECK_INTERVAL),
+            Added::Waiting => Action::requeue(partition_growth::CHECK_INTERVAL),
             _ if has_waiting_bindings => Action::requeue(WAIT),
             _ => Action::requeue(RESYNC),
         }
