@@ -35,6 +35,11 @@ test-release: ## the same before a release: what only repeats, more often, and t
 	@ENTENTE_E2E_REST=180 ROUNDS=10 $(TIMED) "test-release" e2e/test.sh
 	@$(MAKE) test-install
 
+.PHONY: test-docker
+test-docker: ## make test with the images that Docker Engine builds from a clean clone
+	@$(TIMED) "images by Docker" e2e/docker/build.sh target/docker
+	@ENTENTE_IMAGES=$(CURDIR)/target/docker $(MAKE) test
+
 .PHONY: test-install
 test-install: images ## installation as on a company's cluster, each part on a new test cluster; PARTS="manual hardened …"
 	@$(TIMED) "test-install" e2e/installation/run.sh $(PARTS)

@@ -25,7 +25,7 @@ e2e_program() {
 # begin_ahead: starts what mostly waits for the network, while Kubernetes is compiled. Whoever needs it later waits for it, or does it again.
 begin_ahead() {
   mkdir -p "$ROOT/target"
-  { cargo fetch --locked && broker-image/build/images.sh broker && e2e/clients/install.sh matrix; } </dev/null >"$ROOT/target/ahead.log" 2>&1 &
+  { cargo fetch --locked && env -u ENTENTE_IMAGES broker-image/build/images.sh broker && e2e/clients/install.sh matrix; } </dev/null >"$ROOT/target/ahead.log" 2>&1 &
 }
 
 # Points kubectl and helm at the test cluster.

@@ -71,7 +71,7 @@ finish() {
 
 # Scripts of the image have no ending: there they are commands.
 shell_scripts() {
-  git ls-files -z --cached --others --exclude-standard -- '*.sh' .ci/run broker-image/image/entrypoint broker-image/image/install broker-image/image/compile |
+  git ls-files -z --cached --others --exclude-standard -- '*.sh' .ci/run broker-image/image/{entrypoint,install,compile,rabbitmq-home} |
     xargs -0 shellcheck -x -P SCRIPTDIR -P e2e/cluster -P broker-image/image
 }
 crd_drift() { cargo build "${CARGO_FLAGS[@]}" --quiet --bin crdgen && target/release/crdgen --check crds/yaml docs/reference && diff -r crds/yaml charts/entente/crds; }
@@ -162,7 +162,7 @@ if part "installation" e2e/install.sh e2e/values.yaml; then
   part "upgrade and uninstallation" e2e/upgrade.sh || true
   part "README and quickstart" e2e/installation/with-registry.sh e2e/installation/quickstart.sh || true
 fi
-part "broker image" env "ROUNDS=${ROUNDS:-3}" broker-image/build/test.sh || true
+part "broker image" env "BROKER_ARCHIVE=$IMAGES/broker.tar" "ROUNDS=${ROUNDS:-3}" broker-image/build/test.sh || true
 say "lints and unit tests, which ran beside the others"
 wait "$beside" || true
 for name in "${BESIDE[@]}"; do counted "$name" || true; done

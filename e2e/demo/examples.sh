@@ -73,9 +73,10 @@ say "9/10 failover: the node that leads is killed while messages flow; what clie
 kubectl apply -f examples/failover | sed 's/^/    /'
 wait_ready queue entries ledger 60
 kubectl -n ledger wait jobs --all --for=jsonpath='{.status.ready}'=1 --timeout=180s >/dev/null
-kubectl -n ledger wait queue entries --for=jsonpath='{.status.leader}' --timeout=60s >/dev/null
-leader=$(kubectl -n ledger get queue entries -o jsonpath='{.status.leader}')
+leader=$(kubectl -n "$SYSTEM" exec main-broker-0 -- rabbitmqctl --quiet --vhost ledger list_queues name leader |
+  sed -n 's/^entries[[:space:]].*@\([^.]*\).*/\1/p')
 sleep 3
+[ "$(kubectl -n ledger get job producer -o jsonpath='{.status.active}')" = 1 ] || die "the producer ended before a node could be killed"
 # shellcheck disable=SC2016  # for the shell in the pod
 kubectl -n "$SYSTEM" exec "$leader" -- sh -c 'kill -KILL "$(cat /var/lib/rabbitmq/mnesia/*.pid)"' || [ $? = 137 ]
 kubectl -n "$SYSTEM" wait pod "$leader" --for=jsonpath='{.status.containerStatuses[0].lastState.terminated.exitCode}'=137 --timeout=60s >/dev/null

@@ -7,6 +7,10 @@ INSTALL=docs/install.md UPGRADE=docs/upgrade.md
 
 nodes_pull anonymously
 follow $INSTALL "Publish the images and the chart"
+mkdir other
+for name in operator broker apps; do ln -s "$IMAGES/apps.tar" "other/$name.tar"; done
+refused "other content" env ENTENTE_IMAGES="$WORK/other" make publish REGISTRY=registry.example/team
+ok "a published version is not overwritten"
 kubectl run stranger --image registry.example/team/entente-apps:0.1.0 >/dev/null
 eventually 60 holds '.status.containerStatuses[0].state.waiting.message | test("401|no basic auth|authorization failed")' pod stranger
 kubectl delete pod stranger --wait=false >/dev/null

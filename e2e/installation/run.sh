@@ -3,6 +3,7 @@
 #
 #   quickstart, manual, hardened, upgrade, demo, plugin   see the script of that name
 #   oldest, newest                                        quickstart on these versions of Kubernetes
+#   kind                                                  make demo where there is no cluster, but Docker and kind
 set -euo pipefail
 # shellcheck source=../lib.sh
 . "$(dirname "${BASH_SOURCE[0]}")/../lib.sh"
@@ -17,13 +18,17 @@ part() {
       export HYPERKUBE
       script=quickstart
       ;;
+    kind)
+      e2e/cluster/up.sh >/dev/null && e2e/cluster/down.sh && ENTENTE_IMAGES=$IMAGES e2e/docker/with-kind.sh env -u CLUSTER make demo demo-down
+      return
+      ;;
     quickstart | manual | upgrade | demo | plugin) ;;
     *) die "there is no part $1: see $0" ;;
   esac
   e2e/cluster/up.sh --fresh >/dev/null && e2e/installation/with-registry.sh "e2e/installation/$script.sh"
 }
 
-if [ $# = 0 ]; then set -- quickstart manual hardened upgrade demo plugin oldest newest; fi
+if [ $# = 0 ]; then set -- quickstart manual hardened upgrade demo plugin oldest newest kind; fi
 mkdir -p "$LOGS"
 failed=()
 for name; do
