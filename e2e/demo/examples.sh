@@ -85,7 +85,7 @@ completed producer ledger
 completed consumer ledger
 wait_ready broker main "$SYSTEM" 180
 
-say "10/10 contract evolution: v2 honours v1; v1 is deprecated, left, and retired, while a consumer runs"
+say "10/10 contract evolution: v2 is compatible with v1; v1 is deprecated, left, and retired, while a consumer runs"
 kubectl apply -f examples/contract-evolution | sed 's/^/    /'
 for object in servicecontract/parcels client/parcel-service; do wait_ready "${object%/*}" "${object#*/}" parcels 60; done
 for object in subscription/deliveries client/tracking-service; do wait_ready "${object%/*}" "${object#*/}" tracking 60; done

@@ -31,10 +31,11 @@ refuse_taken_namespaces() {
 create_namespaces() {
   local name
   for name in "$SYSTEM" "${EXAMPLES[@]}"; do
-    # The annotation tells the examples' `kubectl apply` that the label is not theirs to remove.
+    # The annotation tells the examples' `kubectl apply` that the label is not theirs to remove. Without --raw, kubectl would fill it in.
     jq -n --arg name "$name" --arg key "$LABEL" '{apiVersion: "v1", kind: "Namespace",
-      metadata: {name: $name, labels: {($key): "true"}, annotations: {"kubectl.kubernetes.io/last-applied-configuration": "{}"}}}'
-  done | kubectl create -f - >/dev/null
+      metadata: {name: $name, labels: {($key): "true"}, annotations: {"kubectl.kubernetes.io/last-applied-configuration": "{}"}}}' |
+      kubectl create --raw /api/v1/namespaces -f - >/dev/null
+  done
 }
 
 # The label on the operator's namespace is the proof, so that namespace goes last.
