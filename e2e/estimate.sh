@@ -11,7 +11,7 @@ chart tests                40    40
 end to end               1400  1400
 client libraries           60    90
 upgrade and uninstallation 60    60
-README and quickstart     140   150
+README and quickstart     100   120
 broker image              300   300
 '
 # The column that holds, counted from the right. A clean clone has yet to compile, whatever is cached.

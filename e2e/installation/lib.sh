@@ -14,7 +14,10 @@ ln -s "$ROOT"/{charts,examples,target} .
 printf 'publish demo demo-down:\n\t@$(MAKE) --no-print-directory -C %q $@\n' "$ROOT" >Makefile
 
 report() {
-  if [ "$1" = 0 ]; then echo "$passed passed, 0 failed"; return; fi
+  if [ "$1" = 0 ]; then
+    [ "$passed" = 0 ] || echo "$passed passed, 0 failed"
+    return 0
+  fi
   echo "FAIL $2"
   kubectl get pods -A -o wide || true
   kubectl get entente -A -o wide || true
