@@ -21,6 +21,8 @@ if [ -e target/release ]; then
   "${build[@]}"
 else
   # On a new machine it takes minutes, and it is known how much there is to do.
+  note "downloading crates"
+  cargo fetch --locked --quiet
   crates=$(cargo tree --locked -p entente-operator -p entente-apps -e normal,build --prefix none | sort -u | wc -l)
   "${build[@]}" 2>&1 | e2e/progress.sh "$crates" "crates compiled" '^ *Compiling '
 fi

@@ -6,6 +6,8 @@ set -euo pipefail
 . "$(dirname "${BASH_SOURCE[0]}")/lib.sh"
 # shellcheck source=estimate.sh
 . "$ROOT/e2e/estimate.sh"
+# shellcheck source=pinned.sh
+. "$ROOT/e2e/pinned.sh"
 
 what=${1:-all}
 # beside is for `all` alone: see below.
@@ -78,14 +80,8 @@ crd_drift() { cargo build "${CARGO_FLAGS[@]}" --quiet --bin crdgen && target/rel
 
 # Advisories need a database from the network; licences, duplicates and sources need what is here already.
 licences() {
-  local tool
-  tool=$(command -v cargo-deny || true)
-  if [ -z "$tool" ]; then
-    tool=$CACHE/cargo-tools/bin/cargo-deny
-    # It runs for a second: optimised, it would take minutes to compile.
-    [ -x "$tool" ] || cargo install --quiet --locked --debug --root "$CACHE/cargo-tools" cargo-deny || return 1
-  fi
-  cargo fetch --locked --quiet && "$tool" --offline check bans licenses sources
+  command -v cargo-deny >/dev/null || pinned cargo-deny
+  cargo fetch --locked --quiet && cargo-deny --offline check bans licenses sources
 }
 
 # The end-to-end tests are no part of all targets: `cargo test` would run them.
