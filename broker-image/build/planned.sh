@@ -36,6 +36,14 @@ told_whole() {
     jq -e '.nodes as $n | [.virtual_hosts[] | .name == "plan" and (.queues | length == 6 and all(.type == "quorum" and (.members | length == 3) and $n[.state[0]] != null and (.state[1] | length == 3)))] == [true]' >/dev/null
 }
 told_all() { api 1 GET entente/virtual-hosts | jq -e '.virtual_hosts | any(.name == "plan" and .tags == ["ours"]) and any(.name == "/")' >/dev/null; }
+changes() { api "$1" POST entente/changes "{\"digests\": $2}"; }
+# Notes digest and revision by node 0, and succeeds if node 1 has nothing to add.
+is_unchanged() {
+  changes 0 '{"plan": null}' >"$WORK/known" && jq -e '(.queues.plan | length == 6) and .revision != null' "$WORK/known" &&
+    since_known ".queues == {} and .revision == $(jq .revision "$WORK/known")"
+}
+since_known() { changes 1 "$(jq -c .digests "$WORK/known")" | jq -e "$1"; }
+tells_weakest() { api 2 GET 'entente/members?only=weakest' | jq -e '.queues | length == 1 and .[0].leader != null and (.[0].members | map(.votes) == [true, true, true])'; }
 
 part_planned() {
   local n
@@ -47,12 +55,16 @@ part_planned() {
   check "virtual hosts are listed with their tags" until_true 5 told_all
   check "a virtual host is told whole" until_true 5 told_whole
   check "an empty queue says so" until_true 5 stands 1 '.q0[2:5] == [0, 0, 0]'
+  check "the weakest queue is told alone" until_true 5 tells_weakest
+  check "what is unchanged is left out, by any node" until_true 5 is_unchanged
   check "a message is sent" publish_to_q0
+  check "its count is a change" until_true 5 since_known '.queues.plan.q0[1][2] == 1'
   check "its queue tells soon, though it seldom ticks" until_true 5 stands 2 '.q0[2:5] == [1, 0, 1]'
   check "a queue takes messages" routed true
   empty_q1 >/dev/null && close_q1 >/dev/null
   check "one that is to be deleted takes none, though it is empty" until_true 5 refused routed true
   check "and holds none" until_true 5 stands 0 '.q1[4] == 0'
+  check "a policy makes a new revision" until_true 5 since_known ".revision > $(jq .revision "$WORK/known")"
   check "leaders are moved" move_to 1
   check "they lead there" until_true 5 leads_all 1
   api 0 PUT users/watcher '{"password": "w", "tags": "monitoring"}' >/dev/null
@@ -61,6 +73,7 @@ part_planned() {
   check "a node that is not there is refused" answers 400 "$ADMIN" POST entente/leaders \
     '{"moves": [{"vhost": "plan", "queue": "q0", "to": "rabbit@nowhere"}]}'
   check "names that are none are refused" answers 400 "$ADMIN" POST entente/virtual-hosts '{"names": [1]}'
+  check "digests that are none are refused" answers 400 "$ADMIN" POST entente/changes '{"digests": [1]}'
   check "a body without moves is refused" answers 400 "$ADMIN" POST entente/leaders '{}'
   check "closing without a node is refused" answers 400 "$ADMIN" POST entente/connections '{"most": 1}'
   check "closing connections" answers 200 "$ADMIN" POST entente/connections "{\"node\": \"$(node_name 1)\", \"most\": 5}"

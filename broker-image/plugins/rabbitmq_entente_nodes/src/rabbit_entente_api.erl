@@ -1,11 +1,13 @@
 %% Planned work over the HTTP API, for administrators only.
 %%
 %% GET  /api/entente/members      every quorum queue's members; by node, connections and queues that cannot leave it
+%%                                ?only=weakest: of the queues only the one that survives the fewest failures
 %% POST /api/entente/members      {"changes": [{"vhost", "queue", "node", "change": "add" | "remove"}]}
 %% POST /api/entente/leaders      {"moves": [{"vhost", "queue", "to"}]}
 %% GET  /api/entente/virtual-hosts every virtual host with its tags
 %% POST /api/entente/virtual-hosts {"names": [name]}: all that is in them; those that are not there are left out
 %% GET  /api/entente/queues       how every queue stands, by virtual host and name
+%% POST /api/entente/changes      {"digests": {name: digest}}: the same for those virtual hosts that have another digest, see rabbit_entente_changes
 %% GET  /api/entente/depths?vhost=NAME&…  depth and traffic of the queues that this node leads, see rabbit_entente_depths
 %% GET  /api/entente/features     {"features": [name], "nodes": {node: [name]}}: what Clients may do beyond RabbitMQ's permissions, on all nodes and on
 %%                                each: `declare', `mqtt-sessions', `reply-queues', `send-by-name'. A node that answers 404 has none of it
@@ -26,7 +28,7 @@
 -define(MOST, 1_000).
 -define(TIMEOUT, 5_000).
 
-dispatcher() -> [{"/entente/" ++ atom_to_list(What), ?MODULE, [What]} || What <- ['virtual-hosts', 'feature-flags', depths, features, queues, members, leaders, messages, connections, removal]].
+dispatcher() -> [{"/entente/" ++ atom_to_list(What), ?MODULE, [What]} || What <- ['virtual-hosts', 'feature-flags', changes, depths, features, queues, members, leaders, messages, connections, removal]].
 
 web_ui() -> [].
 
@@ -57,10 +59,11 @@ content_types_accepted(Request, State) -> {[{'*', accept_content}], Request, Sta
 resource_exists(Request, State) -> {true, Request, State}.
 
 to_json(Request, {members, _} = State) ->
-    case rabbit_entente_members:all() of
+    IsWhole = not lists:member({<<"only">>, <<"weakest">>}, cowboy_req:parse_qs(Request)),
+    case case IsWhole of true -> rabbit_entente_members:all(); false -> rabbit_entente_members:weakest() end of
         {ok, Queues, Connections} ->
-            Bound = #{Node => #{count => Count, example => label(Name)} || Node := {Count, Name} <- rabbit_entente_queues:bound()},
-            {rabbit_json:encode(#{queues => [queue(Queue) || Queue <- Queues], connections => Connections, bound => Bound}), Request, State};
+            Bound = #{Node => #{count => Count, example => label(Name)} || IsWhole, Node := {Count, Name} <- rabbit_entente_queues:bound()},
+            {json:encode(#{queues => [queue(Queue) || Queue <- Queues], connections => Connections, bound => Bound}), Request, State};
         not_served -> not_served(Request, State)
     end;
 to_json(Request, {'virtual-hosts', _} = State) ->
@@ -114,6 +117,17 @@ accept_content(Request, {'virtual-hosts', Context} = State) ->
                   false ->
                       rabbit_mgmt_util:bad_request(<<"names must be a list of names">>, Request1, Context)
               end
+      end);
+accept_content(Request, {changes, Context} = State) ->
+    rabbit_mgmt_util:with_decode(
+      [digests], Request, Context,
+      fun([Digests], _, Request1) when is_map(Digests) ->
+              case rabbit_entente_changes:since(Digests) of
+                  {ok, Changes} -> {true, cowboy_req:set_resp_body(json:encode(Changes), Request1), State};
+                  not_served -> not_served(Request1, State)
+              end;
+         (_, _, Request1) ->
+              rabbit_mgmt_util:bad_request(<<"digests must be an object with the names of virtual hosts as keys">>, Request1, Context)
       end);
 accept_content(Request, {messages, Context} = State) ->
     rabbit_mgmt_util:with_decode(

@@ -4,7 +4,7 @@
 %% and each node is asked once how the queues stand that have something there.
 -module(rabbit_entente_hosts).
 
--export([list/0, read/1, queues/0, local/1, state/3, counts/1]).
+-export([list/0, read/1, queues/0, queues/1, local/0, local/1, state/3, counts/1]).
 
 -export_type([state/0]).
 
@@ -18,7 +18,7 @@
 -type state() :: [non_neg_integer() | null | [non_neg_integer() | null]].
 %% What a node says of its member of a queue.
 -type told() :: follows | {leads, [non_neg_integer() | null]}.
--type queue() :: {rabbit_types:r(queue), Process :: atom() | pid() | none, [node()]}.
+-type queue() :: rabbit_entente_catalog:entry().
 
 %% Every virtual host with its tags.
 -spec list() -> [map()].
@@ -34,9 +34,9 @@ read(Names) ->
     Bindings = of_hosts(Found, fun rabbit_db_binding:get_all/0, fun rabbit_db_binding:get_all/1,
                         fun(#binding{source = Source}) -> Source#resource.virtual_host end),
     Policies = of_hosts(Found, fun rabbit_policy:list/0, fun rabbit_policy:list/1, fun(Policy) -> proplists:get_value(vhost, Policy) end),
-    All = [Q || Name <- Found, Q <- maps:get(Name, Queues, [])],
+    All = [rabbit_entente_catalog:entry(Q) || Name <- Found, Q <- maps:get(Name, Queues, []), type(Q) =/= other],
     case states(All) of
-        {ok, Nodes, States} ->
+        {ok, Nodes, States, _} ->
             {ok, Nodes,
              [#{name => Name,
                 tags => vhost:get_tags(Host),
@@ -52,12 +52,25 @@ read(Names) ->
 %% How all queues stand, by virtual host and name.
 -spec queues() -> {ok, [node()], #{rabbit_types:vhost() => #{binary() => state()}}} | not_served.
 queues() ->
-    case states(rabbit_db_queue:get_all()) of
-        {ok, Nodes, States} ->
+    case states(rabbit_entente_catalog:all()) of
+        {ok, Nodes, States, _} ->
             Hosts = maps:groups_from_list(fun({#resource{virtual_host = Host}, _}) -> Host end, fun({#resource{name = Name}, State}) -> {Name, State} end,
                                           maps:to_list(States)),
             {ok, Nodes, #{Host => maps:from_list(Of) || Host := Of <- Hosts}};
         not_served -> not_served
+    end.
+
+%% The members and the state of each queue of these virtual hosts, and what each node has reported for that.
+-spec queues([rabbit_types:vhost()]) -> {ok, [node()], #{rabbit_types:vhost() => map()}, #{node() => map() | unknown}} | not_served.
+queues([]) -> {ok, [], #{}, #{}};
+queues(Names) ->
+    Wanted = maps:from_keys(Names, []),
+    HostOf = fun({#resource{virtual_host = Host}, _, _}) -> Host end,
+    Queues = [Queue || Queue <- rabbit_entente_catalog:all(), is_map_key(HostOf(Queue), Wanted)],
+    maybe
+        {ok, Nodes, States, Told} ?= states(Queues),
+        Row = fun({#resource{name = Name} = Resource, _, Members}) -> {Name, [[place(Member, Nodes) || Member <- Members], maps:get(Resource, States)]} end,
+        {ok, Nodes, #{Host => maps:from_list(Rows) || Host := Rows <- maps:merge(Wanted, maps:groups_from_list(HostOf, Row, Queues))}, Told}
     end.
 
 of_hosts(Names, All, One, HostOf) ->
@@ -67,30 +80,26 @@ of_hosts(Names, All, One, HostOf) ->
                                   end).
 
 %% `not_served': a node runs that does not have this module yet.
-states(Queues) ->
-    Asked = [asked(Q) || Q <- Queues, type(Q) =/= other],
+states(Asked) ->
     Nodes = lists:sort(rabbit_nodes:list_members()),
     Running = rabbit_nodes:list_running(),
     Answers = lists:zip(Running, erpc:multicall(Running, ?MODULE, local, [Asked], ?TIMEOUT)),
     case [Node || {Node, {error, {exception, undef, _}}} <- Answers] of
         [] ->
             Told = #{Node => case Answer of {ok, Of} -> Of; _ -> unknown end || {Node, Answer} <- Answers},
-            {ok, Nodes, #{Name => state(Queue, Nodes, Told) || {Name, _, _} = Queue <- Asked}};
+            {ok, Nodes, #{Name => state(Queue, Nodes, Told) || {Name, _, _} = Queue <- Asked}, Told};
         _ -> not_served
     end.
 
--spec asked(amqqueue:amqqueue()) -> queue().
-asked(Q) ->
-    case {type(Q), amqqueue:get_pid(Q)} of
-        {quorum, {Process, _}} -> {amqqueue:get_name(Q), Process, rabbit_quorum_queue:get_replicas(Q)};
-        {stream, Writer} -> {amqqueue:get_name(Q), Writer, maps:get(nodes, amqqueue:get_type_state(Q))};
-        {classic, Process} when is_pid(Process) -> {amqqueue:get_name(Q), Process, [node(Process)]};
-        {classic, _} -> {amqqueue:get_name(Q), none, []}
-    end.
-
 %% What this node knows of the queues that have something here.
+-spec local() -> [{rabbit_types:r(queue), told()}].
+local() -> reports(rabbit_entente_catalog:all()).
+
+%% The same of these queues.
 -spec local([queue()]) -> #{rabbit_types:r(queue) => told()}.
-local(Queues) -> #{Name => Told || {Name, Process, Nodes} <- Queues, lists:member(node(), Nodes), Told <- told(Name, Process)}.
+local(Queues) -> maps:from_list(reports(Queues)).
+
+reports(Queues) -> [{Name, Told} || {Name, Process, Nodes} <- Queues, lists:member(node(), Nodes), Told <- told(Name, Process)].
 
 told(Name, Process) when is_atom(Process), Process =/= none ->
     case whereis(Process) of
@@ -149,7 +158,7 @@ type(Q) ->
 
 queue(Q, Nodes, States) ->
     #resource{name = Name} = Resource = amqqueue:get_name(Q),
-    {_, _, Members} = asked(Q),
+    {_, _, Members} = rabbit_entente_catalog:entry(Q),
     #{name => Name, type => type(Q), durable => amqqueue:is_durable(Q), arguments => rabbit_misc:amqp_table(amqqueue:get_arguments(Q)),
       members => [place(Member, Nodes) || Member <- Members], state => maps:get(Resource, States)}.
 

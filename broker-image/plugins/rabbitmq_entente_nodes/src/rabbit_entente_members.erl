@@ -3,7 +3,7 @@
 %% RabbitMQ's own page of a queue asks every member of that one queue, which does not do for a thousand of them.
 -module(rabbit_entente_members).
 
--export([all/0, local/0, metrics/1, table/2, lives/1, goals/1, in_sync/2, critical/3, change/1]).
+-export([all/0, weakest/0, local/0, roles/0, spare/1, metrics/1, table/2, lives/1, goals/1, in_sync/2, critical/3, change/1]).
 
 -export_type([queue/0, metrics/0]).
 
@@ -16,14 +16,35 @@
 
 %% `not_served': a node runs that does not have this plugin yet.
 -spec all() -> {ok, [queue()], #{node() => non_neg_integer()}} | not_served.
-all() ->
+all() -> ask(local).
+
+%% The same for the one queue that survives the fewest failures, without the positions in its log.
+-spec weakest() -> {ok, [queue()], #{node() => non_neg_integer()}} | not_served.
+weakest() ->
+    case ask(roles) of
+        {ok, [], _} = None -> None;
+        {ok, Queues, Connections} -> {ok, [element(3, lists:min([{spare(Queue), Name, Queue} || #{name := Name} = Queue <- Queues]))], Connections};
+        not_served -> all()
+    end.
+
+%% Members with a vote beyond a majority.
+-spec spare(queue()) -> non_neg_integer().
+spare(#{leader := undefined}) -> 0;
+spare(#{members := Members}) -> max(0, length([Node || {Node, #{votes := true}} <- Members]) - length(Members) div 2 - 1).
+
+%% Who leads and who votes on this node.
+-spec roles() -> answer().
+roles() ->
+    #{members => #{Name => metrics(#{state => State, membership => Membership}) || {Name, State, Membership} <- ets:tab2list(ra_state), is_pid(whereis(Name))},
+      connections => 0}.
+
+ask(What) ->
     Nodes = rabbit_nodes:list_running(),
-    Answers = lists:zip(Nodes, erpc:multicall(Nodes, ?MODULE, local, [], ?TIMEOUT)),
+    Answers = lists:zip(Nodes, erpc:multicall(Nodes, ?MODULE, What, [], ?TIMEOUT)),
     case [Node || {Node, {error, {exception, undef, _}}} <- Answers] of
         [] ->
             Told = #{Node => Answer || {Node, {ok, Answer}} <- Answers},
-            Queues = [{amqqueue:get_name(Q), element(1, amqqueue:get_pid(Q)), rabbit_quorum_queue:get_replicas(Q)}
-                      || Q <- rabbit_amqqueue:list_by_type(rabbit_quorum_queue)],
+            Queues = rabbit_entente_catalog:quorum(),
             Connections = #{Node => Count || Node := #{connections := Count} <- Told},
             {ok, [table(Queue, Told) || Queue <- Queues], Connections};
         _ ->

@@ -15,7 +15,7 @@
                     {requires, core_initialized},
                     {enables, recovery}]}).
 
--define(ADAPT_EVERY, 60_000).
+-define(ADAPT_EVERY, 5_000).
 %% RabbitMQ's own interval, in milliseconds, and what each queue adds: all of them together tick 200 times a second at most.
 -define(SHORTEST, 5_000).
 -define(EACH, 5).
