@@ -31,8 +31,7 @@ pub fn uses_subscription(client: &Client, subscription: &ObjectRef<Subscription>
 }
 
 fn refers_to(client: &Client, reference: &Reference, namespace: Option<&String>, name: &str) -> bool {
-    let own = client.namespace();
-    reference.name == name && reference.namespace.as_ref().or(own.as_ref()) == namespace
+    reference.name == name && reference.namespace.as_ref().or(client.metadata.namespace.as_ref()) == namespace
 }
 
 #[cfg(test)]

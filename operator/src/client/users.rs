@@ -10,7 +10,7 @@ use entente_core::client::rotation::ValidUsers;
 use entente_core::client::secret::Record;
 use entente_core::client::status::conflict;
 use entente_core::client::users::UserAction;
-use entente_core::topology::user_names::{serial_of, user_name};
+use entente_core::topology::user_names::{serial_of, user_name, user_name_prefix};
 use entente_core::topology::virtual_host::owner_tag;
 use entente_crds::Client;
 
@@ -76,7 +76,11 @@ impl Reconciliation<'_> {
     pub fn own_serials(&self) -> BTreeSet<u64> {
         let (namespace, name) = (self.owner.namespace, self.owner.name);
         let serial = |user: &String| serial_of(namespace, name, user);
-        self.connection.users.inspect(|observed| observed.users.keys().filter_map(serial).collect())
+        let prefix = user_name_prefix(namespace, name);
+        self.connection.users.inspect(|observed| {
+            let from_first = observed.users.range(prefix.clone()..).map(|(user, _)| user);
+            from_first.take_while(|user| user.starts_with(&prefix)).filter_map(serial).collect()
+        })
     }
 
     fn own_users(&self) -> impl Iterator<Item = String> {

@@ -4,7 +4,12 @@
 
 /// Returns the name of a Client's user. The serial increases with each new password.
 pub fn user_name(namespace: &str, client: &str, serial: u64) -> String {
-    format!("{namespace}.{client}.{serial}")
+    format!("{}{serial}", user_name_prefix(namespace, client))
+}
+
+/// Returns how the names of all users of a Client begin.
+pub fn user_name_prefix(namespace: &str, client: &str) -> String {
+    format!("{namespace}.{client}.")
 }
 
 /// Returns the namespace and name of the Client that a user belongs to, and the user's serial.
