@@ -26,6 +26,8 @@ fn api(shared: &SharedContext, namespace: &str) -> Api<Secret> {
 }
 
 pub async fn read(shared: &SharedContext, owner: Owner<'_>, name: &str) -> Result<Stored, kube::Error> {
+    // Each concurrent request is a connection of its own, and the resyncs of many Clients come at the same moment.
+    let _permit = shared.throttle.acquire(owner.namespace).await;
     let found = api(shared, owner.namespace).get_opt(name).await?;
     Ok(match found {
         None => Stored::Absent,

@@ -24,6 +24,8 @@ const LONGEST_WAIT: Duration = Duration::from_secs(10);
 const LONGEST_NOTE: usize = 1_024;
 /// The time after its last use for which a recorder is kept, to merge repeated texts. kube merges Events for the same time.
 const RECORDER_LIFETIME: Duration = Duration::from_mins(6);
+/// The maximum number of recorders that are kept, with some kilobytes each. Repetitions of further texts are not merged.
+const MOST_RECORDERS: usize = 500;
 /// The interval at which expired recorders are dropped.
 const CLEANUP_INTERVAL: Duration = Duration::from_secs(10);
 
@@ -57,6 +59,9 @@ impl EventRecorders {
         }
         let key = (uid.unwrap_or_default().to_owned(), reason.to_owned(), note.to_owned());
         let new = || (now, Recorder::new(self.client.clone(), self.reporter.clone()));
+        if cache.recorders.len() >= MOST_RECORDERS && !cache.recorders.contains_key(&key) {
+            return new().1;
+        }
         let (last_used, recorder) = cache.recorders.entry(key).or_insert_with(new);
         *last_used = now;
         recorder.clone()
@@ -68,6 +73,10 @@ pub fn publish<K>(shared: &SharedContext, object: &K, type_: EventType, reason: 
 where
     K: Resource<DynamicType = ()>,
 {
+    // The API server refuses new objects in a namespace that is being deleted.
+    if object.meta().namespace.as_deref().is_some_and(|namespace| shared.is_terminating(namespace)) {
+        return;
+    }
     let event = Event {
         type_,
         reason: reason.to_owned(),
@@ -79,11 +88,13 @@ where
     let reference = object.object_ref(&());
     let (foreground, slots) = (shared.foreground.clone(), Arc::clone(&shared.event_slots));
     shared.count_api_write("Event");
+    let begin = Instant::now();
     tokio::spawn(async move {
-        foreground.wait_until_idle(LONGEST_WAIT).await;
         // The semaphore is never closed. If it were, publishing without a limit would still be correct.
         let _slot = slots.acquire().await.ok();
-        if let Err(error) = recorder.publish(&event, &reference).await {
+        foreground.wait_until_idle(LONGEST_WAIT.saturating_sub(begin.elapsed())).await;
+        // On the heap: thousands of Events may wait for a slot, and need no memory for their request yet.
+        if let Err(error) = Box::pin(recorder.publish(&event, &reference)).await {
             tracing::debug!(%error, "an Event could not be published");
         }
     });

@@ -10,15 +10,19 @@ use futures::{Stream, StreamExt};
 use kube::Resource;
 use kube::runtime::Controller;
 use kube::runtime::controller::{Action, Config};
-use kube::runtime::reflector::ObjectRef;
+use kube::runtime::reflector::{ObjectRef, Store};
 
 use crate::controller::context::SharedContext;
 use crate::controller::missed_finalizer::clean_up_after_missed_finalizers;
+use crate::k8s::throttle::NamespaceLimit;
 use crate::k8s::watch::Watched;
 use crate::metrics::{KindLabel, ReconcileLabels};
 
 /// The wait after a write conflict. Short, as mostly another writer was just faster.
 const CONFLICT_RETRY: Duration = Duration::from_millis(250);
+/// Limit of concurrent reconciles of one kind in one namespace. Each holds copies of its object and of what it desires. Deletions
+/// wait for seconds and share reads of their virtual host, so that a much lower limit would slow them down.
+const AT_ONCE_IN_NAMESPACE: usize = 256;
 
 /// An error after which the reconcile is repeated.
 pub trait Retryable: std::error::Error + Send + Sync + 'static {
@@ -66,15 +70,16 @@ pub async fn run<R: Reconciler>(
 ) {
     let objects = watched.objects.clone();
     tokio::spawn(clean_up_after_missed_finalizers(Arc::clone(&reconciler), objects.clone(), watched.deletions()));
-    // Reconciles are not limited here but where they write. With a limit here, the thousand objects of one namespace would
-    // delay the single object of another namespace (invariant I7).
-    Controller::for_stream(pending(), objects)
+    // The limit is for each namespace. With kube's limit for all, the thousand objects of one namespace would delay the single
+    // object of another namespace (invariant I7).
+    let limit = NamespaceLimit::default();
+    Controller::for_stream(pending(), objects.clone())
         .with_config(Config::default().concurrency(0))
         .reconcile_on(watched.updates())
         .reconcile_on(requeue)
         .reconcile_all_on(once(ready(())).chain(requeue_all))
         .graceful_shutdown_on(shutdown)
-        .run(measured_reconcile, retry, reconciler)
+        .run(|object, reconciler| limited_reconcile(object, objects.clone(), limit.clone(), reconciler), retry, reconciler)
         .for_each(|result| async move {
             // Also reports objects that were deleted before their reconcile began, which is no problem.
             if let Err(error) = result {
@@ -82,6 +87,18 @@ pub async fn run<R: Reconciler>(
             }
         })
         .await;
+}
+
+/// Waits for the object's turn, and reconciles the object as it is by then.
+async fn limited_reconcile<R: Reconciler>(
+    object: Arc<R::Object>,
+    objects: Store<R::Object>,
+    limit: NamespaceLimit<AT_ONCE_IN_NAMESPACE>,
+    reconciler: Arc<R>,
+) -> Result<Action, R::Error> {
+    let _permit = limit.acquire(object.meta().namespace.as_deref().unwrap_or_default()).await;
+    let Some(latest) = objects.get(&ObjectRef::from_obj(object.as_ref())) else { return Ok(Action::await_change()) };
+    Box::pin(measured_reconcile(latest, reconciler)).await
 }
 
 #[tracing::instrument(name = "reconcile", skip_all, fields(kind = R::Object::KIND, namespace = object.meta().namespace, name = object.meta().name))]

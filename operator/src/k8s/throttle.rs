@@ -17,8 +17,24 @@ const MAX_PER_NAMESPACE: usize = 8;
 #[derive(Clone, Debug)]
 pub struct Throttle {
     total: Arc<Semaphore>,
-    /// By namespace.
-    namespaces: Arc<Mutex<HashMap<String, Arc<Semaphore>>>>,
+    namespaces: NamespaceLimit<MAX_PER_NAMESPACE>,
+}
+
+/// Permits `MOST` things at a time in each namespace. Clones share the permits.
+#[derive(Clone, Debug, Default)]
+pub struct NamespaceLimit<const MOST: usize>(Arc<Mutex<HashMap<String, Arc<Semaphore>>>>);
+
+impl<const MOST: usize> NamespaceLimit<MOST> {
+    /// Waits for a permit. A semaphore is never closed; if it were, work without a permit would still be right.
+    pub async fn acquire(&self, namespace: &str) -> Option<OwnedSemaphorePermit> {
+        let semaphore = {
+            let mut namespaces = self.0.lock().unwrap_or_else(PoisonError::into_inner);
+            // Removes unused semaphores. They are created again when needed.
+            namespaces.retain(|name, semaphore| Arc::strong_count(semaphore) > 1 || name == namespace);
+            Arc::clone(namespaces.entry(namespace.to_owned()).or_insert_with(|| Arc::new(Semaphore::new(MOST))))
+        };
+        semaphore.acquire_owned().await.ok()
+    }
 }
 
 /// Permission for one request. Dropping it permits the next request.
@@ -30,22 +46,14 @@ pub struct WritePermit {
 
 impl Default for Throttle {
     fn default() -> Self {
-        Self { total: Arc::new(Semaphore::new(MAX_TOTAL)), namespaces: Arc::default() }
+        Self { total: Arc::new(Semaphore::new(MAX_TOTAL)), namespaces: NamespaceLimit::default() }
     }
 }
 
 impl Throttle {
     /// Waits until a request of this namespace may begin.
     pub async fn acquire(&self, namespace: &str) -> WritePermit {
-        let semaphore = {
-            let mut namespaces = self.namespaces.lock().unwrap_or_else(PoisonError::into_inner);
-            // Removes unused semaphores. They are created again when needed.
-            namespaces.retain(|name, semaphore| name == namespace || Arc::strong_count(semaphore) > 1);
-            let semaphore = namespaces.entry(namespace.to_owned());
-            Arc::clone(semaphore.or_insert_with(|| Arc::new(Semaphore::new(MAX_PER_NAMESPACE))))
-        };
-        // A semaphore is never closed. If it were, a request without a limit would still be right.
-        let of_namespace = semaphore.acquire_owned().await.ok();
+        let of_namespace = self.namespaces.acquire(namespace).await;
         let of_total = Arc::clone(&self.total).acquire_owned().await.ok();
         WritePermit { _namespace: of_namespace, _total: of_total }
     }
@@ -80,6 +88,6 @@ mod tests {
         assert!(throttle.acquire("one more").now_or_never().is_none());
         drop(permits);
         assert!(throttle.acquire("one more").now_or_never().is_some());
-        assert_eq!(throttle.namespaces.lock().unwrap().len(), 1, "unused semaphores are not removed");
+        assert_eq!(throttle.namespaces.0.lock().unwrap().len(), 1, "unused semaphores are not removed");
     }
 }
