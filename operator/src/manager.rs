@@ -286,7 +286,8 @@ impl Manager {
             annotated_namespaces: AnnotatedNamespaces::parse(&self.settings.pod_deletion_cost_namespaces),
             depths_on_demand: Arc::clone(&depths_on_demand),
         };
-        tokio::spawn(autoscaler.run());
+        let Watches { queues, subscriptions, brokers, .. } = &self.watches;
+        tokio::spawn(autoscaler.run(select(select(queues.any_event(), subscriptions.any_event()), brokers.any_event())));
         if let Some(listen) = self.settings.keda_listen {
             let depth_reader = keda::DepthReader {
                 shared: Arc::clone(&self.shared),

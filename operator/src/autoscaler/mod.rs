@@ -24,10 +24,13 @@ mod scaler;
 mod status;
 
 use std::collections::{BTreeSet, HashMap};
+use std::iter::from_fn;
+use std::pin::pin;
 use std::sync::Arc;
-use std::time::Duration;
+use std::time::{Duration, Instant};
 
 use entente_crds::{Queue, Subscription};
+use futures::{FutureExt, Stream, StreamExt};
 use kube::runtime::reflector::Store;
 use tokio::sync::watch;
 use tokio::task::JoinSet;
@@ -44,8 +47,10 @@ pub use scaled_object::Location;
 
 use crate::controller::context::SharedContext;
 
-/// Time between two reads of all objects with `spec.scaling`. A new or changed object takes effect after at most this time.
+/// Shortest time between two reads of all objects with `spec.scaling`. A new or changed object takes effect after at most this time.
 const SYNC_INTERVAL: Duration = Duration::from_millis(500);
+/// Time between two reads while no object changes. They start scalers again that have ended, and repeat failed writes.
+const RESYNC_INTERVAL: Duration = Duration::from_secs(10);
 
 /// Runs a scaler for each object with `spec.scaling`.
 pub struct Autoscaler {
@@ -67,8 +72,10 @@ struct RunningScaler {
 }
 
 impl Autoscaler {
-    /// Runs until the future is dropped.
-    pub async fn run(self) {
+    /// Runs until the future is dropped. `changes` reports each change of a Queue, Subscription or Broker.
+    pub async fn run(self, changes: impl Stream<Item = ()>) {
+        let mut changes = pin!(changes);
+        let (mut virtual_hosts, mut resync_at) = (BTreeSet::new(), Instant::now());
         let mut readers = DepthReaders::new(Arc::clone(&self.shared), self.cluster_domain.clone());
         let mut scalers: HashMap<String, RunningScaler> = HashMap::new();
         let mut configs = ConfigCache::default();
@@ -76,15 +83,19 @@ impl Autoscaler {
         ticks.set_missed_tick_behavior(MissedTickBehavior::Delay);
         loop {
             ticks.tick().await;
-            let objects = self.scaled_objects(&mut configs);
-            let uids: BTreeSet<&str> = objects.iter().map(|object| object.uid.as_str()).collect();
-            self.clear_statuses(&uids);
-            configs.retain(&uids);
-            let of_objects = objects.iter().map(|object| (object.broker_uid.clone(), object.virtual_host.clone()));
-            readers.set_virtual_hosts(of_objects.chain(self.depths_on_demand.requested()));
+            let has_changed = from_fn(|| changes.next().now_or_never().flatten()).count() > 0;
+            let objects = (has_changed || Instant::now() >= resync_at).then(|| self.scaled_objects(&mut configs));
+            if let Some(objects) = &objects {
+                resync_at = Instant::now() + RESYNC_INTERVAL;
+                let uids: BTreeSet<&str> = objects.iter().map(|object| object.uid.as_str()).collect();
+                self.clear_statuses(&uids);
+                configs.retain(&uids);
+                scalers.retain(|uid, _| uids.contains(uid.as_str()));
+                virtual_hosts = objects.iter().map(|object| (object.broker_uid.clone(), object.virtual_host.clone())).collect();
+            }
+            readers.set_virtual_hosts(virtual_hosts.iter().cloned().chain(self.depths_on_demand.requested()));
             self.depths_on_demand.update(&readers);
-            scalers.retain(|uid, _| uids.contains(uid.as_str()));
-            for object in &objects {
+            for object in objects.iter().flatten() {
                 self.run_scaler(object, &readers, &mut scalers);
             }
         }

@@ -2,6 +2,7 @@
 //!
 //! The operator reads and writes only `/scale`, of any kind, and only in the object's own namespace (invariant I3).
 
+use std::ops::Range;
 use std::time::{Duration, Instant};
 
 use entente_core::autoscaler::pod_deletion_cost::{COST, Candidate};
@@ -19,8 +20,9 @@ use crate::k8s::client;
 
 /// Time between two reads of a target while its queue has messages or its replicas are changing.
 const BUSY_READ_INTERVAL: Duration = Duration::from_secs(1);
-/// Time between two reads of an idle target. Before each write, the target is read again.
-const IDLE_READ_INTERVAL: Duration = Duration::from_secs(30);
+/// Time between two reads of an idle target. Before each write, the target is read again. The time is random, since
+/// a thousand reads at the same moment would open a thousand connections.
+const IDLE_READ_INTERVAL: Range<Duration> = Duration::from_secs(20)..Duration::from_secs(40);
 /// Time after which missing pods count as refused by a quota or by admission. Such pods are not even created.
 const REFUSED_AFTER: Duration = Duration::from_secs(10);
 /// Time limit of one request. The scaler lowers nothing meanwhile.
@@ -58,13 +60,14 @@ pub struct ObservedTarget {
     /// The pods that Kubernetes deletes in the order of their deletion cost.
     pub candidates: Vec<Candidate>,
     version: Option<String>,
+    idle_interval: Duration,
 }
 
 impl ObservedTarget {
     /// Returns whether the target must be read again. `is_quiet` tells whether its queue has been empty for a while.
     pub fn is_old(&self, is_quiet: bool) -> bool {
         let is_idle = is_quiet && self.target.ready_replicas == self.target.spec_replicas;
-        self.at.elapsed() > if is_idle { IDLE_READ_INTERVAL } else { BUSY_READ_INTERVAL }
+        self.at.elapsed() > if is_idle { self.idle_interval } else { BUSY_READ_INTERVAL }
     }
 }
 
@@ -105,7 +108,8 @@ impl ScaleTarget {
         let requested = count(scale.spec.as_ref().and_then(|spec| spec.replicas));
         let status = scale.status.unwrap_or_default();
         let selector = status.selector.as_deref().filter(|selector| !selector.is_empty());
-        let pods = self.pods(selector.ok_or_else(|| ScaleError::NoSelector(self.text()))?).await?;
+        let selector = selector.ok_or_else(|| ScaleError::NoSelector(self.text()))?;
+        let pods = if requested == 0 && status.replicas == 0 { Vec::new() } else { self.pods(selector).await? };
         let other_scaler = self.conflicting_hpa.exists(&self.client, &self.namespace, &self.reference).await;
         let present = count(Some(status.replicas));
         let short = present < requested;
@@ -119,7 +123,13 @@ impl ScaleTarget {
             zero_is_declared: requested == 0 && self.zero_is_declared(scale.metadata.resource_version.as_ref()).await,
         };
         let candidates = pods.iter().filter_map(candidate).collect();
-        Ok(ObservedTarget { target, at: Instant::now(), candidates, version: scale.metadata.resource_version })
+        Ok(ObservedTarget {
+            target,
+            at: Instant::now(),
+            candidates,
+            version: scale.metadata.resource_version,
+            idle_interval: rand::random_range(IDLE_READ_INTERVAL),
+        })
     }
 
     /// Writes the number of replicas, unless another client has written since the read.

@@ -185,8 +185,8 @@ fn merge_patch(status: &ScalingStatus) -> Value {
 
 /// Removes the autoscaler's part of the status from an object without `spec.scaling`.
 pub fn clear<K: Scaled>(shared: &Arc<SharedContext>, object: &K, scaled_uids: &BTreeSet<&str>) {
-    let uid = object.uid().unwrap_or_default();
-    if object.scaling().is_some() || object.scaling_status().is_none() || scaled_uids.contains(uid.as_str()) {
+    let uid = object.meta().uid.as_deref().unwrap_or_default();
+    if object.scaling().is_some() || object.scaling_status().is_none() || scaled_uids.contains(uid) {
         return;
     }
     let patch = json!({"metadata": {"uid": uid}, "status": {AUTOSCALER_FIELD: null}});

@@ -93,6 +93,11 @@ where
         self.changes().ready_chunks(COMBINED_CHANGES).map(drop)
     }
 
+    /// Reports each object that is created, deleted or changed in any way from now on.
+    pub fn any_event(&self) -> impl Stream<Item = ()> + Send + 'static {
+        self.events(|_| Some(()))
+    }
+
     fn events<T: Send + 'static>(&self, select: fn(ObjectEvent<K>) -> Option<T>) -> impl Stream<Item = T> + Send + 'static {
         let (sender, receiver) = unbounded();
         self.subscribers.lock().unwrap_or_else(PoisonError::into_inner).push(sender);
