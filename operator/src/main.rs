@@ -9,6 +9,9 @@ use entente_operator::run::End;
 use entente_operator::settings::{Cli, Command, CrdsCommand};
 use entente_operator::{relay, run, telemetry};
 
+#[global_allocator]
+static ALLOCATOR: mimalloc::MiMalloc = mimalloc::MiMalloc;
+
 #[tokio::main]
 async fn main() -> anyhow::Result<()> {
     let Cli { command, log, log_format } = Cli::parse();

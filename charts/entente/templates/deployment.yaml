@@ -101,9 +101,6 @@ spec:
               value: {{ include "entente.operator" . }}-clients
             - name: ENTENTE_BROKER_NAMESPACES
               value: {{ ternary "*" (join "," $namespaces.names) $namespaces.everywhere | quote }}
-            # With one for each thread, glibc keeps twice as much as is in use.
-            - name: MALLOC_ARENA_MAX
-              value: "1"
             - name: ENTENTE_CLUSTER_DOMAIN
               value: {{ .Values.operator.clusterDomain | quote }}
             - name: ENTENTE_LOG

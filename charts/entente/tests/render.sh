@@ -129,7 +129,7 @@ defaults() {
     '(one("Deployment").spec.selector.matchLabels) as $s | one("PodDisruptionBudget").spec.selector.matchLabels == $s and (map(select(.kind == "Service").spec.selector) | length == 2 and all(. == $s))
      and (one("Deployment").spec.template.metadata.labels | contains($s)) and (one("Job").spec.template.metadata.labels | contains($s) | not)'
   check "the environment is what the operator reads" \
-    '[one("Deployment").spec.template.spec.containers[0].env[].name] | sort == ["ENTENTE_ADMISSION_CERTIFICATES", "ENTENTE_ADMISSION_LISTEN", "ENTENTE_ADMISSION_NAME", "ENTENTE_BROKER_IMAGE", "ENTENTE_BROKER_NAMESPACES", "ENTENTE_CLIENTS_ROLE", "ENTENTE_CLUSTER_DOMAIN", "ENTENTE_LISTEN", "ENTENTE_LOG", "ENTENTE_LOG_FORMAT", "ENTENTE_NAMESPACE", "ENTENTE_POD_NAME", "ENTENTE_RESYNC", "ENTENTE_SERVICE_ACCOUNT", "MALLOC_ARENA_MAX"]'
+    '[one("Deployment").spec.template.spec.containers[0].env[].name] | sort == ["ENTENTE_ADMISSION_CERTIFICATES", "ENTENTE_ADMISSION_LISTEN", "ENTENTE_ADMISSION_NAME", "ENTENTE_BROKER_IMAGE", "ENTENTE_BROKER_NAMESPACES", "ENTENTE_CLIENTS_ROLE", "ENTENTE_CLUSTER_DOMAIN", "ENTENTE_LISTEN", "ENTENTE_LOG", "ENTENTE_LOG_FORMAT", "ENTENTE_NAMESPACE", "ENTENTE_POD_NAME", "ENTENTE_RESYNC", "ENTENTE_SERVICE_ACCOUNT"]'
   check "the operator serves its own namespace" '[one("Deployment").spec.template.spec.containers[0].env[] | select(.name == "ENTENTE_BROKER_NAMESPACES").value] == ["entente-system"]'
   check "health and readiness are probed" 'one("Deployment").spec.template.spec.containers[0] | .livenessProbe.httpGet.path == "/healthz" and .readinessProbe.httpGet.path == "/readyz"'
   check "the default Broker outlives the release" 'one("Broker").metadata.annotations."helm.sh/resource-policy" == "keep"'
