@@ -130,7 +130,7 @@ pub struct QueueSpec {
     pub taps: Vec<Tap>,
     /// Scale the consumers on the backlog and its trend.
     #[serde(default, skip_serializing_if = "Option::is_none")]
-    pub scaling: Option<Scaling>,
+    pub scaling: Option<Box<Scaling>>,
     /// Other namespaces whose Clients may use this Queue. Those of its own always may.
     #[serde(default, skip_serializing_if = "Vec::is_empty")]
     #[schemars(length(max = 64))]
@@ -302,7 +302,7 @@ pub struct QueueStatus {
     pub backlog: Option<Backlog>,
     /// What the autoscaler last did, with `spec.scaling`.
     #[serde(default, skip_serializing_if = "Option::is_none")]
-    pub scaling: Option<ScalingStatus>,
+    pub scaling: Option<Box<ScalingStatus>>,
 }
 
 /// One part of a Queue with partitions.

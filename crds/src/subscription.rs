@@ -107,7 +107,7 @@ pub struct SubscriptionSpec {
     pub dead_letter: Option<DeadLetter>,
     /// Scale the consumers on the backlog and its trend.
     #[serde(default, skip_serializing_if = "Option::is_none")]
-    pub scaling: Option<Scaling>,
+    pub scaling: Option<Box<Scaling>>,
     /// What happens to the messages when this object is deleted.
     #[serde(default)]
     pub deletion_policy: DeletionPolicy,
@@ -230,7 +230,7 @@ pub struct SubscriptionStatus {
     pub backlog: Option<Backlog>,
     /// What the autoscaler last did, with `spec.scaling`.
     #[serde(default, skip_serializing_if = "Option::is_none")]
-    pub scaling: Option<ScalingStatus>,
+    pub scaling: Option<Box<ScalingStatus>>,
     /// Messages of the past that were replayed into it, where it begins in the past.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub replayed: Option<i64>,

@@ -96,7 +96,7 @@ fn is_for_events_queue(line: &str) -> bool {
 }
 
 /// Queries that change nothing. They are POST requests because their parameters are in the body.
-const QUERIES: [&str; 2] = ["POST /api/entente/virtual-hosts ", "POST /api/entente/messages "];
+const QUERIES: [&str; 3] = ["POST /api/entente/changes ", "POST /api/entente/virtual-hosts ", "POST /api/entente/messages "];
 
 fn is_write(line: &str) -> bool {
     let request = request(line);

@@ -35,8 +35,8 @@ groups:
         for: 10m
         labels: {severity: warning}
         annotations:
-          summary: "The nodes of the Broker {{ $labels.resource_namespace }}/{{ $labels.name }} lack CPU time"
-          description: "Everything is late. Raise resources of the Broker, or slow down the busiest senders."
+          summary: "The nodes of the Broker {{ $labels.resource_namespace }}/{{ $labels.name }} lack CPU time or memory"
+          description: "The condition Overloaded says which. Raise resources of the Broker, or slow down the busiest senders."
       - alert: EntenteVolumesNotGrown
         expr: max by (kind, resource_namespace, name) (entente_resource_condition{kind="Broker", type="VolumesGrown"}) == 0
         for: 10m

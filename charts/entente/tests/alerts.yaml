@@ -72,8 +72,8 @@ tests:
         exp_alerts:
           - exp_labels: {severity: warning, kind: Broker, resource_namespace: mq, name: main}
             exp_annotations:
-              summary: "The nodes of the Broker mq/main lack CPU time"
-              description: "Everything is late. Raise resources of the Broker, or slow down the busiest senders."
+              summary: "The nodes of the Broker mq/main lack CPU time or memory"
+              description: "The condition Overloaded says which. Raise resources of the Broker, or slow down the busiest senders."
       - eval_time: 25m
         alertname: EntenteVolumesNotGrown
         exp_alerts:

@@ -6,8 +6,8 @@ use std::sync::{Mutex, MutexGuard, PoisonError};
 use std::time::Duration;
 
 use async_trait::async_trait;
-use entente_broker::admin::{AdminError, BrokerAdmin, Messages, Node, Overview, QueueStates};
-use entente_broker::nodes::NodeAdmin;
+use entente_broker::admin::{AdminError, BrokerAdmin, Changes, Digests, Messages, Node, Overview, QueueStates};
+use entente_broker::nodes::{NodeAdmin, Selection};
 use entente_broker::users::UserAdmin;
 use entente_core::autoscaler::pod_deletion_cost::ClientConnection;
 use entente_core::broker::maintenance::{MemberChange, Members, Move};
@@ -101,7 +101,13 @@ impl BrokerAdmin for FakeBroker {
 
     async fn nodes(&self) -> Result<Vec<Node>, AdminError> {
         drop(self.called()?);
-        Ok(vec![Node { name: "rabbit@fake".into(), running: true, alarms: Vec::new(), plugins: Some(Vec::new()) }])
+        Ok(vec![Node {
+            name: "rabbit@fake".into(),
+            running: true,
+            alarms: Vec::new(),
+            memory_percent: None,
+            plugins: Some(Vec::new()),
+        }])
     }
 
     async fn own_tags(&self) -> Result<Vec<String>, AdminError> {
@@ -129,11 +135,16 @@ impl BrokerAdmin for FakeBroker {
         let state = self.called()?;
         let of = |queue: &ObservedQueue| QueueState {
             leader: queue.leader.clone(),
+            members: None,
             online: Some(queue.online.clone()),
             counts: queue.counts,
         };
         let of_host = |host: &ObservedVirtualHost| host.queues.iter().map(|(name, queue)| (name.clone(), of(queue))).collect();
         Ok(state.counts.then(|| state.hosts.iter().map(|(name, host)| (name.clone(), of_host(host))).collect()))
+    }
+
+    async fn read_changes(&self, _: &Digests) -> Result<Option<Changes>, AdminError> {
+        Ok(self.read_queue_states().await?.map(|queues| Changes { queues, ..Changes::default() }))
     }
 
     async fn read_queues(&self, virtual_host: &str) -> Result<BTreeMap<String, ObservedQueue>, AdminError> {
@@ -215,7 +226,7 @@ impl UserAdmin for FakeBroker {
 
 #[async_trait]
 impl NodeAdmin for FakeBroker {
-    async fn members(&self) -> Result<Option<Members>, AdminError> {
+    async fn members(&self, _: Selection) -> Result<Option<Members>, AdminError> {
         Ok(None)
     }
 

@@ -41,6 +41,9 @@ pub trait BrokerAdmin: UserAdmin + NodeAdmin + Send + Sync + fmt::Debug {
     /// without Entente's plugin.
     async fn read_queue_states(&self) -> Result<Option<QueueStates>, AdminError>;
 
+    /// Returns the same for these virtual hosts, but may leave out those that still have the given digest.
+    async fn read_changes(&self, known: &Digests) -> Result<Option<Changes>, AdminError>;
+
     /// Returns the queues of one virtual host, with their counts.
     async fn read_queues(&self, virtual_host: &str) -> Result<BTreeMap<String, ObservedQueue>, AdminError>;
 
@@ -71,6 +74,19 @@ pub trait BrokerAdmin: UserAdmin + NodeAdmin + Send + Sync + fmt::Debug {
 /// State of the queue members and counts, by virtual host and queue.
 pub type QueueStates = BTreeMap<String, BTreeMap<String, QueueState>>;
 
+/// A hash of the state of all queues, by virtual host. `None` equals no other digest.
+pub type Digests = BTreeMap<String, Option<u64>>;
+
+/// What has changed at a broker.
+#[derive(Clone, Debug, Default, PartialEq, Eq)]
+pub struct Changes {
+    /// Changes whenever a queue, exchange, binding, policy, user or permission does. `None` unless all nodes report the same.
+    pub revision: Option<u64>,
+    pub queues: QueueStates,
+    /// The digests of `queues`.
+    pub digests: Digests,
+}
+
 /// Number of messages by queue; `None` where the broker cannot find it out.
 pub type Messages = BTreeMap<String, Option<i64>>;
 
@@ -90,6 +106,8 @@ pub struct Node {
     pub running: bool,
     /// Alarms that stop publishers: `memory`, `disk`.
     pub alarms: Vec<String>,
+    /// Memory in use, in percent of the amount at which the alarm begins; `None` if the node does not report it.
+    pub memory_percent: Option<u64>,
     /// Enabled plugins; `None` while the node does not report them, as in the seconds after its start.
     pub plugins: Option<Vec<String>>,
 }

@@ -10,7 +10,7 @@ use crate::admin::AdminError;
 pub trait NodeAdmin: Send + Sync {
     /// Returns the state of the members of all quorum queues; `None` if a node cannot report it, because its image is
     /// too old.
-    async fn members(&self) -> Result<Option<Members>, AdminError>;
+    async fn members(&self, queues: Selection) -> Result<Option<Members>, AdminError>;
 
     /// Moves leaders of queues. Returns the moves that failed, with the reasons, as text for people.
     async fn move_leaders(&self, moves: &[Move]) -> Result<Vec<String>, AdminError>;
@@ -30,4 +30,12 @@ pub trait NodeAdmin: Send + Sync {
 
     /// Enables all stable feature flags. The broker refuses it unless all members run the same release.
     async fn enable_feature_flags(&self) -> Result<(), AdminError>;
+}
+
+/// The queues whose members are read.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub enum Selection {
+    All,
+    /// At least the queue that survives the fewest failures. Such an answer is no basis for planned work.
+    Weakest,
 }

@@ -29,11 +29,11 @@ pub trait Scaled: StatusResource {
 
 impl Scaled for Queue {
     fn scaling(&self) -> Option<&Scaling> {
-        self.spec.scaling.as_ref()
+        self.spec.scaling.as_deref()
     }
 
     fn scaling_status(&self) -> Option<&ScalingStatus> {
-        self.status.as_ref()?.scaling.as_ref()
+        self.status.as_ref()?.scaling.as_deref()
     }
 
     fn caps(&self) -> Caps {
@@ -60,11 +60,11 @@ impl Scaled for Queue {
 
 impl Scaled for Subscription {
     fn scaling(&self) -> Option<&Scaling> {
-        self.spec.scaling.as_ref()
+        self.spec.scaling.as_deref()
     }
 
     fn scaling_status(&self) -> Option<&ScalingStatus> {
-        self.status.as_ref()?.scaling.as_ref()
+        self.status.as_ref()?.scaling.as_deref()
     }
 
     fn caps(&self) -> Caps {

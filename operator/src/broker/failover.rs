@@ -7,6 +7,7 @@
 use std::sync::Arc;
 use std::time::{Duration, Instant};
 
+use entente_broker::nodes::Selection;
 use entente_core::broker::failover;
 use entente_core::broker::failover::Stage;
 use entente_crds::Broker;
@@ -45,7 +46,7 @@ pub async fn measure(client: Client, connections: Arc<ConnectionPool>, recorder:
     let at = Timestamp::now().checked_sub(last_answer.elapsed()).unwrap_or_else(|_| Timestamp::now());
     let probe = ConnectionProbe::new(connections);
     while last_answer.elapsed() < MAX_DURATION {
-        let Ok(Some(members)) = probe.members(&broker).await else {
+        let Ok(Some(members)) = probe.members(&broker, Selection::All).await else {
             // The request went to the lost node. The pause is longer here: failed requests open the circuit breaker that all requests to this
             // broker share.
             tokio::time::sleep(INTERVAL * 4).await;

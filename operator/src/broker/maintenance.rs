@@ -4,6 +4,7 @@
 
 use std::time::{Duration, Instant};
 
+use entente_broker::nodes::Selection;
 use entente_core::broker::maintenance::{
     Action, BrokerAnswer, Decision, Members, MembersAnswer, QueueStates, View, WeakestQueue, planned_work,
 };
@@ -37,30 +38,26 @@ pub fn no_work(last_status: &BrokerStatus) -> Decision {
 /// Decides the next step and executes it.
 pub async fn maintain(scope: Scope<'_>, nodes: &ObservedNodes<'_>) -> Result<Decision, Error> {
     let Scope { ctx, broker, last_status, now, .. } = scope;
+    let annotations = broker.metadata.annotations.as_ref();
+    let view = View {
+        declared: broker.spec.replicas,
+        size: nodes.size,
+        pods: &nodes.observed_pods,
+        broker_answer: broker_answer(nodes, MembersAnswer::Unknown),
+        work: last_status.work.as_ref(),
+        requested_switchover: annotations.and_then(|all| all.get(SWITCHOVER_ANNOTATION)).map(String::as_str),
+        last_switchover: last_status.switchover.as_ref(),
+        balance_due: planned_work::is_balance_due(last_status),
+        may_restart: disruption_budget::max_unavailable(broker) > 0,
+    };
+    // The members of thousands of queues are megabytes, and only planned work needs them.
+    let queues = if view.has_no_work() { Selection::Weakest } else { Selection::All };
     let (members, weakest) = match &nodes.probed {
-        Some(Ok(answer)) if nodes.size > 1 || answer.nodes.len() > 1 => read_members(scope).await,
+        Some(Ok(answer)) if nodes.size > 1 || answer.nodes.len() > 1 => read_members(scope, queues).await,
         _ => (MembersState::Unknown, None),
     };
-    let word = match &nodes.probed {
-        Some(Ok(answer)) => BrokerAnswer::Answered { cluster: answer, members: members.word() },
-        Some(Err(failure)) if failure.times >= MISSED_ANSWERS_LIMIT => BrokerAnswer::Unreachable,
-        Some(Err(_)) | None => BrokerAnswer::Missed,
-    };
-    let annotations = broker.metadata.annotations.as_ref();
-    let mut decision = maintenance::next(
-        &View {
-            declared: broker.spec.replicas,
-            size: nodes.size,
-            pods: &nodes.observed_pods,
-            broker_answer: word,
-            work: last_status.work.as_ref(),
-            requested_switchover: annotations.and_then(|all| all.get(SWITCHOVER_ANNOTATION)).map(String::as_str),
-            last_switchover: last_status.switchover.as_ref(),
-            balance_due: planned_work::is_balance_due(last_status),
-            may_restart: disruption_budget::max_unavailable(broker) > 0,
-        },
-        now,
-    );
+    let answer = broker_answer(nodes, members.answer());
+    let mut decision = maintenance::next(&View { broker_answer: answer, ..view }, now);
     decision.weakest = weakest;
     let problem = match &decision.action {
         None => None,
@@ -72,7 +69,7 @@ pub async fn maintain(scope: Scope<'_>, nodes: &ObservedNodes<'_>) -> Result<Dec
         Some(Action::Remove(node)) => with_timeout(ctx.probe.remove_node(broker, node)).await,
         Some(Action::Resize(size)) => resize(scope, nodes.set, *size).await?,
         Some(Action::Close { pod, most }) => {
-            let node = match word {
+            let node = match answer {
                 BrokerAnswer::Answered { cluster: seen, .. } => seen.nodes.iter().find(|node| pod_of_node(&node.name) == pod),
                 BrokerAnswer::Missed | BrokerAnswer::Unreachable => None,
             };
@@ -89,6 +86,14 @@ pub async fn maintain(scope: Scope<'_>, nodes: &ObservedNodes<'_>) -> Result<Dec
     Ok(decision)
 }
 
+fn broker_answer<'a>(nodes: &'a ObservedNodes<'_>, members: MembersAnswer<'a>) -> BrokerAnswer<'a> {
+    match &nodes.probed {
+        Some(Ok(cluster)) => BrokerAnswer::Answered { cluster, members },
+        Some(Err(failure)) if failure.times >= MISSED_ANSWERS_LIMIT => BrokerAnswer::Unreachable,
+        Some(Err(_)) | None => BrokerAnswer::Missed,
+    }
+}
+
 /// What is known of the queues' members.
 enum MembersState {
     Known(QueueStates),
@@ -97,7 +102,7 @@ enum MembersState {
 }
 
 impl MembersState {
-    fn word(&self) -> MembersAnswer<'_> {
+    fn answer(&self) -> MembersAnswer<'_> {
         match self {
             Self::Known(standing) => MembersAnswer::Known(standing),
             Self::Unknown => MembersAnswer::Unknown,
@@ -107,10 +112,10 @@ impl MembersState {
 }
 
 /// Reads the state of the queues' members, and the queue that can lose the fewest members.
-async fn read_members(scope: Scope<'_>) -> (MembersState, Option<WeakestQueue>) {
+async fn read_members(scope: Scope<'_>, queues: Selection) -> (MembersState, Option<WeakestQueue>) {
     let Scope { ctx, broker, identity, .. } = scope;
     let requested_at = Instant::now();
-    let answer = match tokio::time::timeout(READ_TIMEOUT, ctx.probe.members(broker)).await {
+    let answer = match tokio::time::timeout(READ_TIMEOUT, ctx.probe.members(broker, queues)).await {
         Ok(Ok(Some(members))) => members,
         Ok(Ok(None)) => return (MembersState::NotServed, None),
         Ok(Err(error)) => {
@@ -120,6 +125,10 @@ async fn read_members(scope: Scope<'_>) -> (MembersState, Option<WeakestQueue>) 
         Err(_) => return (MembersState::Unknown, None),
     };
     let weakest = answer.weakest();
+    if queues == Selection::Weakest {
+        ctx.remember(identity.uid, |memory| memory.members = None);
+        return (MembersState::Unknown, weakest);
+    }
     (ctx.remember(identity.uid, |memory| compare(&mut memory.members, answer, requested_at)), weakest)
 }
 

@@ -4,7 +4,7 @@ use std::collections::BTreeMap;
 use std::time::Duration;
 
 use entente_core::broker::observed::{ObservedCluster, ObservedPod};
-use entente_core::broker::status::{Answer, Missing};
+use entente_core::broker::status::{Answer, Missing, answers_slowly};
 use entente_core::broker::{metadata, names, observed, pod_creation, stateful_set, volumes};
 use k8s_openapi::api::apps::v1::StatefulSet;
 use k8s_openapi::api::core::v1::{Event, Pod};
@@ -16,6 +16,8 @@ use super::volumes::volume_claims;
 
 /// Time limit of a probe. A broker that takes longer is not healthy.
 pub const PROBE_TIMEOUT: Duration = Duration::from_secs(5);
+/// Time limit of a probe while the broker is known to be overloaded. A probe that is given up and repeated adds to the load.
+const OVERLOADED_PROBE_TIMEOUT: Duration = Duration::from_secs(30);
 
 /// The nodes of a Broker, as observed in one reconcile.
 #[derive(Debug)]
@@ -64,9 +66,10 @@ pub async fn nodes<'a>(scope: Scope<'_>, set: &'a StatefulSet) -> Result<Observe
 }
 
 async fn probe(scope: Scope<'_>) -> Result<ObservedCluster, ProbeFailure> {
-    let answer = match tokio::time::timeout(PROBE_TIMEOUT, scope.ctx.probe.probe(scope.broker)).await {
+    let limit = if answers_slowly(&scope.last_status.conditions) { OVERLOADED_PROBE_TIMEOUT } else { PROBE_TIMEOUT };
+    let answer = match tokio::time::timeout(limit, scope.ctx.probe.probe(scope.broker)).await {
         Ok(answer) => answer,
-        Err(_) => Err(format!("no answer within {} s", PROBE_TIMEOUT.as_secs())),
+        Err(_) => Err(format!("no answer within {} s", limit.as_secs())),
     };
     scope.ctx.remember(scope.identity.uid, |memory| match answer {
         Ok(answer) => {

@@ -69,16 +69,21 @@ impl BatchedReads {
             let asked: Vec<(u64, String)> =
                 self.state().waiting.iter().take(AT_ONCE).map(|(number, name)| (*number, name.clone())).collect();
             let answer = read(asked.iter().map(|(_, name)| name.clone()).collect()).await;
-            self.distribute(asked, &answer);
+            self.distribute(asked, answer);
         }
     }
 
     /// Gives each waiting caller its answer. Callers that were cancelled meanwhile get none.
-    fn distribute(&self, asked: Vec<(u64, String)>, answer: &Result<BTreeMap<String, ObservedVirtualHost>, BrokerError>) {
+    fn distribute(&self, mut asked: Vec<(u64, String)>, mut answer: Result<BTreeMap<String, ObservedVirtualHost>, BrokerError>) {
         let mut state = self.state();
-        for (number, name) in asked {
+        while let Some((number, name)) = asked.pop() {
             if state.waiting.remove(&number).is_some() {
-                let answer = answer.as_ref().map(|hosts| hosts.get(&name).cloned()).map_err(Clone::clone);
+                // A virtual host may take many megabytes: it is copied only if another caller waits for it.
+                let answer = match &mut answer {
+                    Ok(hosts) if asked.iter().any(|(_, other)| *other == name) => Ok(hosts.get(&name).cloned()),
+                    Ok(hosts) => Ok(hosts.remove(&name)),
+                    Err(error) => Err(error.clone()),
+                };
                 state.answered.insert(number, answer);
             }
         }

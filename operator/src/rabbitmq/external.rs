@@ -75,7 +75,9 @@ pub async fn probe(connections: &ConnectionPool, broker: &Broker) -> Result<Obse
         .map_err(|error| problem_of(&error))?;
     let nodes = nodes
         .into_iter()
-        .map(|entente_broker::admin::Node { name, running, alarms, plugins }| (ObservedNode { name, running, alarms }, plugins))
+        .map(|entente_broker::admin::Node { name, running, alarms, plugins, .. }| {
+            (ObservedNode { name, running, alarms }, plugins)
+        })
         .collect();
     Ok(ObservedRabbitMq { version: overview.version, exchange_types: overview.exchange_types, nodes, tags })
 }

@@ -1,10 +1,9 @@
 //! Keeps the observation of one Broker fresh, and requeues the objects that a change concerns.
 
-use std::pin::pin;
 use std::sync::Arc;
 use std::time::Duration;
 
-use entente_broker::admin::BrokerAdmin;
+use entente_broker::admin::{BrokerAdmin, Changes};
 use entente_broker::events::BrokerEvent;
 use entente_core::topology::affected::Affected;
 use entente_core::topology::observed::ObservedVirtualHost;
@@ -25,6 +24,7 @@ use super::poll_intervals::{
 };
 use super::pool::ObserverSettings;
 use super::requeue::Requeuer;
+use super::resync::Resync;
 use super::version_refusals::VersionRefusals;
 use super::virtual_host::VirtualHostCache;
 use crate::foreground::Foreground;
@@ -65,24 +65,25 @@ struct LastCounts {
 impl Observer {
     /// Runs until the task is aborted, together with its connection.
     pub async fn run(self) {
-        let (sender, mut messages) = mpsc::channel(256);
-        let listener = events::listen(Arc::clone(&self.connection), self.access.clone(), self.replica.clone(), sender);
-        let mut listener = pin!(async {
+        let (sender, messages) = mpsc::channel(256);
+        let listen = async {
             if self.settings.events {
-                listener.await;
+                events::listen(Arc::clone(&self.connection), self.access.clone(), self.replica.clone(), sender).await;
             }
-            // Without events this waits for ever, and no message arrives.
-            std::future::pending::<()>().await;
-        });
+        };
+        // Side by side: the event of a first message must not wait for a read.
+        tokio::join!(listen, self.observe(messages));
+    }
+
+    async fn observe(&self, mut messages: mpsc::Receiver<EventMessage>) {
         let mut pending = Pending::default();
-        let mut resync = ticks(self.settings.resync);
-        resync.reset();
+        let (mut resync, mut resyncs) = (Resync::default(), ticks(self.settings.resync));
+        resyncs.reset();
         let mut counts = ticks(COUNTS_EVERY);
         let mut last_counts = LastCounts { read_at: Instant::now(), rest: Duration::ZERO };
         let mut unreachable = false;
         loop {
             tokio::select! {
-                () = &mut listener => {}
                 // An event of the broker arrives, or the connection for events is open again.
                 Some(message) = messages.recv() => self.receive(message, &mut pending).await,
                 // Events have named virtual hosts: the observer reads these.
@@ -95,14 +96,14 @@ impl Observer {
                     self.requeue_refused_contracts();
                 }
                 // The resync is due: the observer reads everything, for changes without an event.
-                _ = resync.tick() => {
+                _ = resyncs.tick() => {
                     let begin = Instant::now();
-                    self.read_all(&mut pending.virtual_hosts).await;
-                    resync.reset_after(self.settings.resync.max(rest_after(begin)));
+                    self.resync(&mut resync, &mut pending.virtual_hosts).await;
+                    resyncs.reset_after(self.settings.resync.max(rest_after(begin)));
                 }
                 // The counts are due. The same tick finds the beginning and the end of an outage.
                 _ = counts.tick() => {
-                    self.read_counts_if_due(&mut last_counts).await;
+                    self.read_counts_if_due(&mut last_counts, &mut resync).await;
                     self.report_reachability(&mut unreachable).await;
                 }
             }
@@ -113,7 +114,10 @@ impl Observer {
     async fn receive(&self, message: EventMessage, pending: &mut Pending) {
         let event = match message {
             EventMessage::Event(event) => event,
-            EventMessage::Connected => return self.read_all(&mut pending.virtual_hosts).await,
+            EventMessage::Connected => {
+                self.read_all(&mut pending.virtual_hosts).await;
+                return;
+            }
         };
         self.metrics.broker_events.inc();
         if events::is_refusal(&event) {
@@ -130,12 +134,25 @@ impl Observer {
         }
     }
 
-    /// Reads all virtual hosts and the users. A virtual host that could not be read is read again soon.
-    async fn read_all(&self, batches: &mut EventBatches) {
+    /// Reads everything, unless the broker says now that its definitions are unchanged.
+    async fn resync(&self, resync: &mut Resync, batches: &mut EventBatches) {
+        if resync.is_current() {
+            self.read_counts(resync).await;
+        }
+        let begin = Instant::now();
+        if !resync.skip() && self.read_all(batches).await {
+            resync.record_read(begin);
+        }
+    }
+
+    /// Reads all virtual hosts and the users, and returns whether this succeeded. A virtual host that could not be read is read
+    /// again soon.
+    async fn read_all(&self, batches: &mut EventBatches) -> bool {
         let read = |host: Arc<VirtualHostCache>| async move { (!self.read_virtual_host(&host).await).then(|| host.name.clone()) };
         let failed = join_all(self.connection.virtual_hosts().into_iter().map(read)).await;
+        let are_all_read = failed.iter().all(Option::is_none);
         failed.into_iter().flatten().for_each(|name| batches.add_unread(name));
-        self.read_users().await;
+        self.read_users().await && are_all_read
     }
 
     /// Reads the virtual hosts whose events are due. Events that the answer does not show yet are kept for another read.
@@ -172,14 +189,13 @@ impl Observer {
         due.done(rest_after(begin).min(LONGEST_USERS_REST));
     }
 
-    /// Reads all users, once for all Clients. Without a Client the users are not read.
-    async fn read_users(&self) {
+    /// Reads all users, once for all Clients. Without a Client the users are not read. Returns `false` after a failure.
+    async fn read_users(&self) -> bool {
         if !self.connection.users.were_read() {
-            return;
+            return true;
         }
-        if let Err(error) = self.connection.refresh_users().await {
-            tracing::debug!(broker = self.connection.key, %error, "cannot read the users");
-        }
+        let result = self.connection.refresh_users().await;
+        result.inspect_err(|error| tracing::debug!(broker = self.connection.key, %error, "cannot read the users")).is_ok()
     }
 
     /// Requeues the `ServiceContract`s, which count refused access when they are reconciled.
@@ -209,23 +225,30 @@ impl Observer {
     }
 
     /// Reads the counts, unless the last read was too recent for its duration, or for what the operator has to do meanwhile.
-    async fn read_counts_if_due(&self, last: &mut LastCounts) {
+    async fn read_counts_if_due(&self, last: &mut LastCounts, resync: &mut Resync) {
         let wait = if self.foreground.is_busy() { COUNTS_EVERY_WHILE_BUSY.max(last.rest) } else { last.rest };
         if last.read_at.elapsed() >= wait {
             let begin = Instant::now();
-            self.read_counts().await;
+            self.read_counts(resync).await;
             *last = LastCounts { read_at: Instant::now(), rest: rest_after(begin) };
         }
     }
 
-    /// Reads the counts and the state of the queue members of all virtual hosts, and requeues objects whose status has old
+    /// Reads the counts and the state of the queue members where these have changed, and requeues objects whose status has old
     /// counts.
-    async fn read_counts(&self) {
-        let asked_at = Timestamp::now();
-        match self.connection.read(BrokerAdmin::read_queue_states).await {
-            Ok(Some(mut queue_states)) => {
-                for host in self.connection.virtual_hosts() {
-                    let affected = host.update_queue_states(queue_states.remove(&host.name).unwrap_or_default(), asked_at);
+    async fn read_counts(&self, resync: &mut Resync) {
+        let (hosts, asked_at) = (self.connection.virtual_hosts(), Timestamp::now());
+        let known = hosts.iter().map(|host| (host.name.clone(), host.digest())).collect();
+        let changes = self.connection.read(|admin| admin.read_changes(&known)).await;
+        resync.report(changes.as_ref().ok().and_then(|changes| changes.as_ref()?.revision), Instant::now());
+        if resync.is_current() {
+            self.connection.users.confirm();
+        }
+        match changes {
+            Ok(Some(Changes { mut queues, mut digests, revision: _ })) => {
+                for host in hosts {
+                    let Some(states) = queues.remove(&host.name) else { continue };
+                    let affected = host.update_queue_states(states, digests.remove(&host.name).flatten(), asked_at);
                     self.connection.requeue_affected(&host, affected);
                 }
             }

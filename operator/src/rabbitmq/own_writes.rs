@@ -6,7 +6,6 @@ use std::collections::HashMap;
 use std::time::{Duration, Instant};
 
 use entente_broker::events::BrokerEvent;
-use entente_core::topology::model::Binding;
 use entente_core::topology::observed::ObservedVirtualHost;
 
 /// How long after a write its event can arrive. A later event belongs to a foreign write.
@@ -73,9 +72,7 @@ pub fn is_observed(event: &BrokerEvent, observed: &ObservedVirtualHost) -> Optio
         // deleted one.
         "binding.deleted" => {
             let (source, key) = (detail("source-name"), detail("routing-key"));
-            let matches =
-                |binding: &Binding| binding.source == source && binding.destination == name && binding.routing_key == key;
-            observed.bindings.iter().any(matches)
+            observed.bindings_by_key(&source, &key).any(|binding| binding.destination == name)
         }
         _ => return None,
     })
@@ -83,7 +80,7 @@ pub fn is_observed(event: &BrokerEvent, observed: &ObservedVirtualHost) -> Optio
 
 #[cfg(test)]
 mod tests {
-    use entente_core::topology::model::{Arguments, Policy, QueueDeclaration, QueueKind};
+    use entente_core::topology::model::{Arguments, Binding, Policy, QueueDeclaration, QueueKind};
     use entente_core::topology::plan::Action;
 
     use super::*;

@@ -5,7 +5,7 @@ use std::sync::{Arc, Mutex, PoisonError};
 use std::time::{Duration, Instant};
 
 use async_trait::async_trait;
-use entente_broker::nodes::NodeAdmin;
+use entente_broker::nodes::{NodeAdmin, Selection};
 use entente_core::broker::external::{ObservedRabbitMq, ProbeError};
 use entente_core::broker::maintenance::{MemberChange, Members, Move};
 use entente_core::broker::observed::{ObservedCluster, ObservedNode};
@@ -24,7 +24,7 @@ pub trait BrokerProbe: Send + Sync {
     async fn probe(&self, broker: &Broker) -> Result<ObservedCluster, String>;
 
     /// Returns the state of all queue members; `None` if the image is too old to report it.
-    async fn members(&self, broker: &Broker) -> Result<Option<Members>, String>;
+    async fn members(&self, broker: &Broker, queues: Selection) -> Result<Option<Members>, String>;
 
     /// Moves leaders of queues. Moves that fail are tried again at the next reconcile.
     async fn move_leaders(&self, broker: &Broker, moves: &[Move]) -> Result<(), String>;
@@ -70,11 +70,12 @@ impl ConnectionProbe {
         let begin = Instant::now();
         let answer = connection.read(|admin| async { try_join!(admin.overview(), admin.nodes()) }).await;
         let (overview, nodes) = answer.map_err(|error| connection.cause(&error))?;
+        let memory_percent = nodes.iter().filter_map(|node| node.memory_percent).max();
         let nodes = nodes
             .into_iter()
-            .map(|entente_broker::admin::Node { name, running, alarms, plugins: _ }| ObservedNode { name, running, alarms })
+            .map(|entente_broker::admin::Node { name, running, alarms, .. }| ObservedNode { name, running, alarms })
             .collect();
-        Ok(ObservedCluster { nodes, version: overview.version, response_time: begin.elapsed() })
+        Ok(ObservedCluster { nodes, version: overview.version, response_time: begin.elapsed(), memory_percent })
     }
 
     fn is_due(&self, uid: String) -> bool {
@@ -102,9 +103,9 @@ impl BrokerProbe for ConnectionProbe {
         answer
     }
 
-    async fn members(&self, broker: &Broker) -> Result<Option<Members>, String> {
+    async fn members(&self, broker: &Broker, queues: Selection) -> Result<Option<Members>, String> {
         let connection = self.connections.get(broker).await.map_err(|error| error.to_string())?;
-        connection.read(NodeAdmin::members).await.map_err(|error| error.to_string())
+        connection.read(|admin| admin.members(queues)).await.map_err(|error| error.to_string())
     }
 
     async fn move_leaders(&self, broker: &Broker, moves: &[Move]) -> Result<(), String> {

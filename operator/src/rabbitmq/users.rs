@@ -44,6 +44,13 @@ impl UserCache {
         self.state().observed.is_some()
     }
 
+    /// Notes that a read would find the same users now.
+    pub fn confirm(&self) {
+        if let Some((_, at)) = &mut self.state().observed {
+            *at = Instant::now();
+        }
+    }
+
     fn age(&self) -> Option<Duration> {
         self.state().observed.as_ref().map(|(_, at)| at.elapsed())
     }

@@ -37,6 +37,8 @@ struct State {
     has_own_permissions: bool,
     /// `None` if the virtual host does not exist, or was not read.
     observed: Option<ObservedVirtualHost>,
+    /// The broker's digest of the queue states in `observed`; `None` once a read or a write may have changed these.
+    digest: Option<u64>,
     /// Successful actions since the current read began; `None` if there is no current read.
     since_read_began: Option<Vec<Action>>,
     /// Number of the last read that began.
@@ -91,6 +93,7 @@ impl VirtualHostCache {
     /// Applies a successful action to the observed state.
     pub fn record_write(&self, action: &Action) {
         let mut state = self.state();
+        state.digest = None;
         if let Some(since) = &mut state.since_read_began {
             since.push(action.clone());
         }
@@ -110,10 +113,22 @@ impl VirtualHostCache {
 
     /// Applies the state of the queue members and the counts from an answer that was requested at `asked_at`. An
     /// answer that is older than the last read is ignored.
-    pub fn update_queue_states(&self, queue_states: BTreeMap<String, QueueState>, asked_at: Timestamp) -> Affected {
-        let mut state = self.state();
+    pub fn update_queue_states(
+        &self,
+        queue_states: BTreeMap<String, QueueState>,
+        digest: Option<u64>,
+        asked_at: Timestamp,
+    ) -> Affected {
+        let state = &mut *self.state();
         let observed = state.observed.as_mut().filter(|observed| observed.observed_at.is_none_or(|seen_at| seen_at <= asked_at));
-        observed.map(|observed| update_queue_states(observed, queue_states)).unwrap_or_default()
+        let Some(observed) = observed else { return Affected::default() };
+        (observed.observed_at, state.digest) = (Some(asked_at), digest);
+        update_queue_states(observed, queue_states)
+    }
+
+    /// Returns the broker's digest of the observed queue states, if it is known.
+    pub fn digest(&self) -> Option<u64> {
+        self.state().digest
     }
 
     /// Returns whether an event can mean a change that is not observed yet. An event that reports an own write does
@@ -180,6 +195,7 @@ impl Read<'_> {
         let old = state.observed.as_ref().unwrap_or(&nothing);
         let affected = affected(old, new.as_ref().unwrap_or(&nothing));
         state.known = true;
+        state.digest = None;
         state.finished = state.finished.max(self.number);
         state.observed = new;
         affected
@@ -261,5 +277,23 @@ mod tests {
         host.record_write(&declare("q"));
         drop(host.begin_read().await);
         assert!(has(&host, "q"));
+    }
+
+    /// Otherwise the broker would leave out counts that have returned to what the digest stands for.
+    #[tokio::test]
+    async fn a_digest_ends_with_any_other_change_of_the_observed_state() {
+        let host = VirtualHostCache::new("shop");
+        host.update_queue_states(BTreeMap::new(), Some(7), Timestamp::now());
+        assert_eq!(host.digest(), None, "the answer was not used");
+        for is_read in [true, true, false] {
+            if is_read {
+                host.begin_read().await.finish(Some(ObservedVirtualHost::default()));
+            } else {
+                host.record_write(&Action::DeleteQueue { name: "q".into() });
+            }
+            assert_eq!(host.digest(), None);
+            host.update_queue_states(BTreeMap::new(), Some(7), Timestamp::now());
+            assert_eq!(host.digest(), Some(7));
+        }
     }
 }

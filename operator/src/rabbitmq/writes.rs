@@ -13,10 +13,10 @@ use super::connection::{BrokerConnection, BrokerError};
 use super::virtual_host::VirtualHostCache;
 
 /// Limit of concurrent writes to one Broker. More are not faster: all wait for the same Raft log.
-pub const WRITES_OF_BROKER: usize = 8;
+pub const WRITES_OF_BROKER: usize = 10;
 /// Limit of concurrent writes for one namespace. The limit is lower than that of the whole Broker: a namespace with
 /// thousands of objects leaves room for the others (invariant I7).
-pub const WRITES_OF_VIRTUAL_HOST: usize = 6;
+pub const WRITES_OF_VIRTUAL_HOST: usize = 8;
 /// RabbitMQ's tag for users that may send messages with the user-id of other users.
 const IMPERSONATOR: &str = "impersonator";
 

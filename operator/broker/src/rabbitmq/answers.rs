@@ -6,7 +6,7 @@ use entente_core::orphans::TaggedVirtualHost;
 use entente_core::topology::model::{
     Arguments, Binding as BindingModel, DestinationKind, ExchangeDeclaration, Policy as PolicyModel, QueueKind,
 };
-use entente_core::topology::observed::{Counts, ObservedQueue, QueueState, is_predeclared};
+use entente_core::topology::observed::{Counts, NodeName, ObservedQueue, QueueState, is_predeclared};
 use serde::Deserialize;
 use serde_json::Value;
 
@@ -32,6 +32,9 @@ pub struct Node {
     // These alarms are missing if the broker collects no statistics.
     mem_alarm: Option<bool>,
     disk_free_alarm: Option<bool>,
+    mem_used: Option<serde_json::Value>,
+    /// A number, or a word where the node watches no limit.
+    mem_limit: Option<serde_json::Value>,
     enabled_plugins: Option<Vec<String>>,
 }
 
@@ -44,12 +47,14 @@ impl Node {
     /// Returns the node with its alarms. `alarms` are those of all nodes, from the health check, if the nodes' answers
     /// lack them.
     pub fn with_alarms(self, alarms: &Alarms) -> NodeModel {
-        let Self { name, running, mem_alarm, disk_free_alarm, enabled_plugins } = self;
+        let Self { name, running, mem_alarm, disk_free_alarm, mem_used, mem_limit, enabled_plugins } = self;
+        let memory_percent =
+            mem_used.zip(mem_limit).and_then(|(used, limit)| used.as_u64()?.saturating_mul(100).checked_div(limit.as_u64()?));
         let own = [(mem_alarm, "memory"), (disk_free_alarm, "disk")].into_iter().filter(|(on, _)| *on == Some(true));
         let asked =
             alarms.alarms.iter().filter(|alarm| alarm.node == name).map(|alarm| alarm.resource.trim_end_matches(" space"));
         let alarms = own.map(|(_, resource)| resource).chain(asked).map(str::to_owned).collect();
-        NodeModel { name, running, alarms, plugins: enabled_plugins }
+        NodeModel { name, running, alarms, memory_percent, plugins: enabled_plugins }
     }
 }
 
@@ -170,14 +175,15 @@ impl Queue {
             }
         };
         let mut observed = ObservedQueue { arguments, durable, members: sorted(members), ..ObservedQueue::declared(kind) };
-        observed.update_state(QueueState { leader, online: Some(sorted(online)), counts });
+        observed.update_state(QueueState { leader: leader.map(Into::into), members: None, online: Some(sorted(online)), counts });
         Some((name, observed))
     }
 }
 
 /// Sorts names of nodes. The broker returns members in any order; sorted, an unchanged set leaves the status
 /// unchanged.
-pub fn sorted(mut names: Vec<String>) -> Vec<String> {
+pub fn sorted(names: impl IntoIterator<Item: Into<NodeName>>) -> Vec<NodeName> {
+    let mut names: Vec<NodeName> = names.into_iter().map(Into::into).collect();
     names.sort();
     names
 }
@@ -318,7 +324,7 @@ mod tests {
         .unwrap();
         assert_eq!(name, "q");
         assert_eq!(observed.arguments.keys().collect::<Vec<_>>(), ["x-single-active-consumer"]);
-        assert_eq!(observed.members, ["b", "c"]);
+        assert_eq!(observed.members, ["b".into(), "c".into()]);
         assert!(queue(json!({"name": "mqtt", "type": "rabbit_mqtt_qos0_queue", "durable": false})).is_none());
     }
 
@@ -364,7 +370,7 @@ mod tests {
         let (_, observed) =
             queue(json!({"name": "q", "type": "classic", "durable": true, "node": "a", "members": null, "online": null}))
                 .unwrap();
-        assert_eq!((observed.members, observed.online), (vec!["a".to_owned()], vec!["a".to_owned()]));
+        assert_eq!((observed.members, observed.online), (vec!["a".into()], vec!["a".into()]));
     }
 
     #[test]

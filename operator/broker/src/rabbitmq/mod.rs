@@ -31,7 +31,7 @@ use futures::try_join;
 use jiff::Timestamp;
 use serde_json::json;
 
-use crate::admin::{AdminError, BrokerAdmin, Messages, Node, Overview, QueueStates};
+use crate::admin::{AdminError, BrokerAdmin, Changes, Digests, Messages, Node, Overview, QueueStates};
 pub use http::{ConnectError, Endpoint};
 use http::{Http, path};
 pub use node_probe::NodeProbe;
@@ -147,6 +147,10 @@ impl BrokerAdmin for RabbitMq {
 
     async fn read_queue_states(&self) -> Result<Option<QueueStates>, AdminError> {
         virtual_hosts::queue_states(&self.http).await
+    }
+
+    async fn read_changes(&self, known: &Digests) -> Result<Option<Changes>, AdminError> {
+        virtual_hosts::changes(&self.http, known).await
     }
 
     async fn read_queues(&self, virtual_host: &str) -> Result<BTreeMap<String, ObservedQueue>, AdminError> {

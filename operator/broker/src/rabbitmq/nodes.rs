@@ -12,7 +12,7 @@ use serde_json::{Value, json};
 use super::RabbitMq;
 use super::http::{Http, Path, path};
 use crate::admin::{AdminError, Messages};
-use crate::nodes::NodeAdmin;
+use crate::nodes::{NodeAdmin, Selection};
 
 /// Status of the plugin's answer if a running node lacks the plugin.
 const NOT_SERVED: u16 = 501;
@@ -142,8 +142,12 @@ pub fn plugin_path(what: &str) -> Result<Path, AdminError> {
 
 #[async_trait]
 impl NodeAdmin for RabbitMq {
-    async fn members(&self) -> Result<Option<Members>, AdminError> {
-        Ok(if_served(self.http.get::<Answer>(&plugin_path("members")?).await)?.map(Into::into))
+    async fn members(&self, queues: Selection) -> Result<Option<Members>, AdminError> {
+        let path = match queues {
+            Selection::All => plugin_path("members")?,
+            Selection::Weakest => plugin_path("members")?.with_query("only=weakest"),
+        };
+        Ok(if_served(self.http.get::<Answer>(&path).await)?.map(Into::into))
     }
 
     async fn move_leaders(&self, moves: &[Move]) -> Result<Vec<String>, AdminError> {

@@ -4,19 +4,20 @@ use std::collections::BTreeMap;
 
 use entente_core::orphans::TaggedVirtualHost;
 use entente_core::topology::model::{Arguments, QueueKind};
-use entente_core::topology::observed::{Counts, ObservedQueue, ObservedVirtualHost, QueueState};
+use entente_core::topology::observed::{Counts, NodeName, ObservedQueue, ObservedVirtualHost, QueueState};
 use jiff::Timestamp;
-use serde::Deserialize;
+use serde::{Deserialize, Deserializer};
 use serde_json::json;
 
 use super::answers::{self, sorted};
 use super::http::Http;
 use super::nodes::{if_served, plugin_path};
-use crate::admin::{AdminError, QueueStates};
+use crate::admin::{AdminError, Changes, Digests, QueueStates};
 
 #[derive(Deserialize)]
 struct Hosts {
-    nodes: Vec<String>,
+    #[serde(deserialize_with = "shared_names")]
+    nodes: Vec<NodeName>,
     virtual_hosts: Vec<Host>,
 }
 
@@ -52,8 +53,19 @@ enum Kind {
 
 #[derive(Deserialize)]
 struct Queues {
-    nodes: Vec<String>,
+    #[serde(deserialize_with = "shared_names")]
+    nodes: Vec<NodeName>,
     queues: BTreeMap<String, BTreeMap<String, State>>,
+}
+
+#[derive(Deserialize)]
+struct Changed {
+    #[serde(deserialize_with = "shared_names")]
+    nodes: Vec<NodeName>,
+    revision: Option<u64>,
+    digests: Digests,
+    /// Members and state of each queue, by virtual host and name.
+    queues: BTreeMap<String, BTreeMap<String, (Vec<NodeIndex>, State)>>,
 }
 
 /// Index of a node in the list of nodes; `None` if the node is not listed.
@@ -63,12 +75,16 @@ type NodeIndex = Option<usize>;
 #[derive(Deserialize)]
 struct State(NodeIndex, Option<Vec<NodeIndex>>, Option<i64>, Option<i64>, Option<i64>, Option<i64>);
 
-fn names_of(nodes: &[String], indexes: Vec<NodeIndex>) -> Vec<String> {
-    sorted(indexes.into_iter().filter_map(|index| nodes.get(index?).cloned()).collect())
+fn shared_names<'de, D: Deserializer<'de>>(names: D) -> Result<Vec<NodeName>, D::Error> {
+    Ok(Vec::<String>::deserialize(names)?.into_iter().map(Into::into).collect())
+}
+
+fn names_of(nodes: &[NodeName], indexes: Vec<NodeIndex>) -> Vec<NodeName> {
+    sorted(indexes.into_iter().filter_map(|index| nodes.get(index?).cloned()))
 }
 
 impl State {
-    fn queue_state(self, nodes: &[String]) -> QueueState {
+    fn queue_state(self, nodes: &[NodeName]) -> QueueState {
         let Self(leader, online, ready, unacknowledged, messages, consumers) = self;
         let counts = (|| {
             let (ready, unacknowledged) = (ready?, unacknowledged?);
@@ -76,14 +92,18 @@ impl State {
             Some(Counts { ready, unacknowledged, delayed, consumers: consumers? })
         })();
         let leader = leader.and_then(|index| nodes.get(index).cloned());
-        QueueState { leader, online: online.map(|online| names_of(nodes, online)), counts }
+        QueueState { leader, members: None, online: online.map(|online| names_of(nodes, online)), counts }
     }
 }
 
 impl Queue {
-    fn observed(self, nodes: &[String]) -> (String, ObservedQueue) {
+    fn observed(self, nodes: &[NodeName]) -> (String, ObservedQueue) {
         let Self { name, kind, durable, mut arguments, members, state } = self;
         arguments.remove("x-queue-type");
+        if arguments.is_empty() {
+            // A map keeps its memory when its last entry is removed.
+            arguments.clear();
+        }
         let kind = match kind {
             Kind::Quorum => QueueKind::Quorum,
             Kind::Classic => QueueKind::Classic,
@@ -99,7 +119,7 @@ impl Queue {
 }
 
 impl Host {
-    fn observed(self, nodes: &[String], seen_at: Timestamp) -> (String, ObservedVirtualHost) {
+    fn observed(self, nodes: &[NodeName], seen_at: Timestamp) -> (String, ObservedVirtualHost) {
         let Self { name, tags, limits, queues, exchanges, policies, bindings } = self;
         let observed = ObservedVirtualHost {
             tags: tags.into_iter().collect(),
@@ -141,6 +161,20 @@ pub async fn queue_states(http: &Http) -> Result<Option<QueueStates>, AdminError
         queues.into_iter().map(|(name, state)| (name, state.queue_state(&nodes))).collect::<BTreeMap<_, _>>()
     };
     Ok(Some(queues.into_iter().map(|(host, queues)| (host, of(queues))).collect()))
+}
+
+/// Returns the queues of those virtual hosts whose digest is another one by now; `None` without the plugin.
+pub async fn changes(http: &Http, known: &Digests) -> Result<Option<Changes>, AdminError> {
+    let answer = if_served(http.post_for(&plugin_path("changes")?, &json!({"digests": known})).await)?;
+    let Some(Changed { nodes, revision, digests, queues }) = answer else {
+        // An older image reports all queues.
+        return Ok(queue_states(http).await?.map(|queues| Changes { queues, ..Changes::default() }));
+    };
+    let state_of = |(name, (members, state)): (String, (_, State))| {
+        (name, QueueState { members: Some(names_of(&nodes, members)), ..state.queue_state(&nodes) })
+    };
+    let queues = queues.into_iter().map(|(host, queues)| (host, queues.into_iter().map(state_of).collect())).collect();
+    Ok(Some(Changes { revision, queues, digests }))
 }
 
 #[cfg(test)]

@@ -35,7 +35,7 @@ impl NameClaims {
     pub fn claim(&mut self, queue: &Queue, broker: &str, asks_for_it: impl Fn(&str) -> bool) -> Result<(), NotReady> {
         let object = queue.metadata.name.as_deref().unwrap_or_default();
         let (namespace, name) = key(queue);
-        let claims = self.0.entry((namespace.clone(), name.clone())).or_default();
+        let claims = self.0.entry((namespace.clone(), name.clone())).or_insert_with(|| Vec::with_capacity(1));
         claims.retain(|claim| claim.queue != object && asks_for_it(&claim.queue));
         if let Some(Claim { queue: other, .. }) = claims.iter().find(|claim| claim.broker == broker) {
             return Err(NotReady {

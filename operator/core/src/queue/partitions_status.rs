@@ -63,7 +63,7 @@ fn partition_status(name: &str, queue: &ObservedQueue, joined: bool) -> Part {
     Part {
         address: queue_address(name),
         joined,
-        leader: queue.leader.clone(),
+        leader: queue.leader.as_deref().map(str::to_owned),
         ready: queue.counts.map(|counts| counts.ready),
         unacknowledged: queue.counts.map(|counts| counts.unacknowledged),
         delayed: queue.counts.map(|counts| counts.delayed),

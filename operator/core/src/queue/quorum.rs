@@ -13,7 +13,7 @@ use crate::conditions::{self, Status};
 use crate::resource::{BrokerView, NotReady, Outcome};
 use crate::topology::model::QueueKind;
 use crate::topology::names::{dead_letter_queue, pod_of_node};
-use crate::topology::observed::{ObservedQueue, ObservedVirtualHost};
+use crate::topology::observed::{NodeName, ObservedQueue, ObservedVirtualHost};
 
 type NamedQueue<'a> = (&'a str, &'a ObservedQueue);
 
@@ -109,7 +109,7 @@ fn missing(queue: &ObservedQueue) -> Vec<&str> {
     nodes(queue.members.iter().filter(|member| !queue.online.contains(member)))
 }
 
-fn nodes<'a>(names: impl IntoIterator<Item = &'a String>) -> Vec<&'a str> {
+fn nodes<'a>(names: impl IntoIterator<Item = &'a NodeName>) -> Vec<&'a str> {
     names.into_iter().map(|name| pod_of_node(name)).collect()
 }
 
@@ -124,7 +124,7 @@ mod tests {
     const ALL: [&str; 3] = ["a", "b", "c"];
 
     fn queue(members: &[&str], online: &[&str]) -> ObservedQueue {
-        let nodes = |names: &[&str]| names.iter().map(|name| format!("rabbit@{name}.nodes.ns.svc")).collect();
+        let nodes = |names: &[&str]| names.iter().map(|name| format!("rabbit@{name}.nodes.ns.svc").into()).collect();
         ObservedQueue { members: nodes(members), online: nodes(online), ..ObservedQueue::declared(QueueKind::Quorum) }
     }
 

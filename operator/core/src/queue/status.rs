@@ -52,9 +52,9 @@ pub fn set_location(status: &mut QueueStatus, name: &str, view: BrokerView<'_, S
     };
     status.address = Some(queue_address(name));
     if !queue.members.is_empty() {
-        status.leader.clone_from(&queue.leader);
-        status.members.clone_from(&queue.members);
-        status.online.clone_from(&queue.online);
+        status.leader = queue.leader.as_deref().map(str::to_owned);
+        status.members = queue.members.iter().map(ToString::to_string).collect();
+        status.online = queue.online.iter().map(ToString::to_string).collect();
     }
     status.dead_letter_address = observed.queues.contains_key(&dead).then(|| queue_address(&dead));
     if let Some(settings) = settings {

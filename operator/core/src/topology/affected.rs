@@ -272,11 +272,11 @@ mod tests {
     #[test]
     fn the_state_of_queue_members_is_updated_without_a_full_read() {
         let mut observed = complete();
-        let nodes = |names: &[&str]| names.iter().map(|name| (*name).to_owned()).collect::<Vec<_>>();
+        let nodes = |names: &[&str]| names.iter().map(|name| (*name).into()).collect::<Vec<_>>();
         observed.queues.get_mut("q").unwrap().members = nodes(&["a", "b", "c"]);
         let counts = Some(Counts { ready: 1, ..Counts::default() });
         let mut update = |online: &[&str], leader: &str| {
-            let standing = QueueState { leader: Some(leader.to_owned()), online: Some(nodes(online)), counts };
+            let standing = QueueState { leader: Some(leader.into()), members: None, online: Some(nodes(online)), counts };
             let found = update_queue_states(
                 &mut observed,
                 BTreeMap::from([("q".to_owned(), standing.clone()), ("unknown".to_owned(), standing)]),

@@ -49,9 +49,7 @@ impl Scope {
     /// Returns the observed bindings of this scope.
     pub(super) fn of<'a>(&'a self, observed: &'a ObservedVirtualHost) -> Vec<&'a Binding> {
         match self {
-            Self::RoutingKey { source, routing_key } => {
-                observed.bindings_from(source).filter(|existing| existing.routing_key == *routing_key).collect()
-            }
+            Self::RoutingKey { source, routing_key } => observed.bindings_by_key(source, routing_key).collect(),
             Self::RoutingKeyPrefix { source, prefix } => {
                 observed.bindings_from(source).filter(|existing| existing.routing_key.starts_with(prefix)).collect()
             }

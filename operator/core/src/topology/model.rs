@@ -74,15 +74,15 @@ pub enum DestinationKind {
     Exchange,
 }
 
-/// Binding of an exchange to a queue, or to another exchange.
+/// Binding of an exchange to a queue, or to another exchange. Look-ups rely on the order: by source, then by routing key.
 #[derive(Clone, Debug, Default, PartialEq, Eq, PartialOrd, Ord, Hash, Serialize, Deserialize)]
 pub struct Binding {
     pub source: String,
+    pub routing_key: String,
     /// Name of the queue or exchange.
     pub destination: String,
     /// Whether the destination is a queue or an exchange: both can have the same name.
     pub destination_kind: DestinationKind,
-    pub routing_key: String,
     /// Arguments: the filters of Entente's exchange type. Entente sets only strings. An argument of another type, set by
     /// another owner, is kept as JSON text.
     pub arguments: BTreeMap<String, String>,

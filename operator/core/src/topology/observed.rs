@@ -1,11 +1,15 @@
 //! State of one virtual host, as read from the broker.
 
 use std::collections::{BTreeMap, BTreeSet};
+use std::sync::Arc;
 
 use jiff::Timestamp;
 
 use super::model::{Arguments, Binding, DestinationKind, ExchangeDeclaration, Policy, QueueKind};
 use super::plan::Action;
+
+/// RabbitMQ's name of a node. Shared, since each of thousands of queues names its nodes seven times.
+pub type NodeName = Arc<str>;
 
 /// Queue as the broker reports it.
 #[derive(Clone, Debug, PartialEq)]
@@ -16,11 +20,11 @@ pub struct ObservedQueue {
     /// Whether the queue survives a restart of the broker.
     pub durable: bool,
     /// Node of the leader; `None` if the broker did not report it.
-    pub leader: Option<String>,
+    pub leader: Option<NodeName>,
     /// Nodes that hold a replica of the queue. Empty if unknown.
-    pub members: Vec<String>,
+    pub members: Vec<NodeName>,
     /// Members that are running.
-    pub online: Vec<String>,
+    pub online: Vec<NodeName>,
     /// Counts; `None` if the broker did not report them. An unknown count is never stored as zero (invariant I5).
     pub counts: Option<Counts>,
 }
@@ -42,7 +46,11 @@ impl ObservedQueue {
     }
 
     /// Updates the leader, the running members and the counts.
-    pub fn update_state(&mut self, QueueState { leader, online, counts }: QueueState) {
+    pub fn update_state(&mut self, QueueState { leader, members, online, counts }: QueueState) {
+        // Members of a new queue that are still starting must not be reported as lost.
+        if let Some(members) = members.filter(|members| online.as_ref() == Some(members)) {
+            self.members = members;
+        }
         if let Some(online) = online {
             self.online = online;
         }
@@ -60,9 +68,11 @@ impl ObservedQueue {
 #[derive(Clone, Debug, Default, PartialEq, Eq)]
 pub struct QueueState {
     /// Node of the leader.
-    pub leader: Option<String>,
+    pub leader: Option<NodeName>,
+    /// All members; `None` if the answer does not have them.
+    pub members: Option<Vec<NodeName>>,
     /// Members that are running; `None` if some node has not reported.
-    pub online: Option<Vec<String>>,
+    pub online: Option<Vec<NodeName>>,
     pub counts: Option<Counts>,
 }
 
@@ -127,6 +137,12 @@ impl ObservedVirtualHost {
         self.bindings.range(Binding::new(exchange, "", "")..).take_while(move |binding| binding.source == exchange)
     }
 
+    /// Returns the bindings from one exchange with one routing key, and reads no others.
+    pub fn bindings_by_key<'a>(&'a self, exchange: &'a str, routing_key: &'a str) -> impl Iterator<Item = &'a Binding> {
+        let from_first = self.bindings.range(Binding::new(exchange, "", routing_key)..);
+        from_first.take_while(move |binding| binding.source == exchange && binding.routing_key == routing_key)
+    }
+
     pub fn has_exchange(&self, name: &str) -> bool {
         is_predeclared(name) || self.exchanges.contains_key(name)
     }
@@ -181,6 +197,10 @@ impl ObservedVirtualHost {
                 });
             }
             Action::DeclareQueue(queue) => {
+                // A read during the declaration may have found members that were still starting.
+                if self.queues.get(&queue.name).is_some_and(|found| found.online.len() < found.members.len()) {
+                    self.queues.remove(&queue.name);
+                }
                 self.queues.entry(queue.name.clone()).or_insert_with(|| ObservedQueue {
                     arguments: queue.arguments.clone(),
                     ..ObservedQueue::declared(queue.kind)
@@ -218,5 +238,28 @@ mod tests {
         let loose = [Binding::new("gone", "q", ""), Binding::new("front", "gone", ""), onward];
         observed.bindings.extend(whole.iter().chain(&loose).cloned());
         assert_eq!(observed.without_dangling_bindings().bindings, whole.into());
+    }
+
+    #[test]
+    fn members_that_are_still_starting_are_not_lost() {
+        let nodes = |count: usize| ["a", "b", "c"].into_iter().take(count).map(NodeName::from).collect::<Vec<_>>();
+        let starting = ObservedQueue { members: nodes(3), online: nodes(1), ..ObservedQueue::declared(QueueKind::Quorum) };
+        let mut observed = ObservedVirtualHost { queues: [("q".into(), starting)].into(), ..ObservedVirtualHost::default() };
+        let declaration =
+            crate::topology::model::QueueDeclaration { name: "q".into(), kind: QueueKind::Quorum, arguments: Arguments::new() };
+        observed.apply(&Action::DeclareQueue(declaration));
+        let queue = observed.queues.get_mut("q").unwrap();
+        for (running, spare) in [(1, None), (3, Some(1)), (1, Some(-1))] {
+            queue.update_state(QueueState { members: Some(nodes(3)), online: Some(nodes(running)), ..QueueState::default() });
+            assert_eq!(queue.spare_members(), spare);
+        }
+    }
+
+    #[test]
+    fn bindings_are_found_by_their_routing_key() {
+        let all = [("d", "a", "k"), ("e", "z", "j"), ("e", "a", "k"), ("e", "z", "k"), ("e", "b", "kk"), ("f", "a", "k")];
+        let bindings = all.map(|(source, destination, key)| Binding::new(source, destination, key));
+        let observed = ObservedVirtualHost { bindings: bindings.clone().into(), ..ObservedVirtualHost::default() };
+        assert!(observed.bindings_by_key("e", "k").eq(&bindings[2..4]));
     }
 }

@@ -48,12 +48,12 @@ pub async fn list(cluster: &Cluster) -> Result<Vec<Listed>> {
 }
 
 fn of_queue(queue: &Queue) -> Listed {
-    let status = queue.status.as_ref().map(|status| (status.backlog.as_ref(), status.scaling.as_ref()));
+    let status = queue.status.as_ref().map(|status| (status.backlog.as_ref(), status.scaling.as_deref()));
     Listed { row: row(queue.name_any(), status.unwrap_or_default()), queue: FoundQueue::of_queue(queue).ok() }
 }
 
 fn of_subscription(subscription: &Subscription) -> Listed {
-    let status = subscription.status.as_ref().map(|status| (status.backlog.as_ref(), status.scaling.as_ref()));
+    let status = subscription.status.as_ref().map(|status| (status.backlog.as_ref(), status.scaling.as_deref()));
     let name = format!("subscription/{}", subscription.name_any());
     Listed { row: row(name, status.unwrap_or_default()), queue: FoundQueue::of_subscription(subscription).ok() }
 }

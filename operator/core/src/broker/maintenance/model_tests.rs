@@ -117,6 +117,7 @@ impl World {
                 .map(|number| ObservedNode { name: format!("rabbit@{}", name(number)), running: running(number), alarms: vec![] })
                 .collect(),
             version: "4.3.6".into(),
+            memory_percent: None,
             response_time: std::time::Duration::ZERO,
         };
         let members = self.members();

@@ -80,6 +80,22 @@ pub struct View<'a> {
     pub may_restart: bool,
 }
 
+impl View<'_> {
+    /// Returns whether there is nothing to do, whatever the state of the queues' members is.
+    pub fn has_no_work(&self) -> bool {
+        let BrokerAnswer::Answered { cluster, .. } = self.broker_answer else { return false };
+        let is_declared = |count: usize| i32::try_from(count) == Ok(self.declared);
+        let is_answered = |asked: &str| self.last_switchover.is_some_and(|last| last.asked == asked);
+        self.work.is_none()
+            && !self.balance_due
+            && self.requested_switchover.is_none_or(is_answered)
+            && self.size == self.declared
+            && is_declared(self.pods.len())
+            && is_declared(cluster.nodes.len())
+            && self.pods.iter().all(|pod| !pod.outdated)
+    }
+}
+
 /// What the operator does now.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub enum Action {

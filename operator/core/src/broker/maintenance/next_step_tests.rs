@@ -27,7 +27,12 @@ fn node(ordinal: usize) -> String {
 fn observed(running: [bool; 3]) -> ObservedCluster {
     let nodes = running.into_iter().enumerate();
     let nodes = nodes.map(|(ordinal, running)| ObservedNode { name: node(ordinal), running, alarms: Vec::new() });
-    ObservedCluster { nodes: nodes.collect(), version: "4.3.6".into(), response_time: std::time::Duration::ZERO }
+    ObservedCluster {
+        nodes: nodes.collect(),
+        version: "4.3.6".into(),
+        memory_percent: None,
+        response_time: std::time::Duration::ZERO,
+    }
 }
 
 /// Returns one queue with a member on each node, and `connections` on every node. `leader` is the number of the

@@ -31,7 +31,12 @@ fn node(ordinal: i32) -> String {
 
 fn observed(ordinals: std::ops::Range<i32>) -> ObservedCluster {
     let nodes = ordinals.map(|ordinal| ObservedNode { name: node(ordinal), running: true, alarms: Vec::new() });
-    ObservedCluster { nodes: nodes.collect(), version: "4.3.6".into(), response_time: std::time::Duration::ZERO }
+    ObservedCluster {
+        nodes: nodes.collect(),
+        version: "4.3.6".into(),
+        memory_percent: None,
+        response_time: std::time::Duration::ZERO,
+    }
 }
 
 /// Returns one queue with these members, all in sync. The first is the leader.

@@ -156,6 +156,7 @@ impl World {
         let observed = ObservedCluster {
             nodes: known.map(observed_node).collect(),
             version: "4.3.6".into(),
+            memory_percent: None,
             response_time: std::time::Duration::ZERO,
         };
         let member = |number: usize| Member {

@@ -3,10 +3,10 @@
 mod certificate;
 mod events;
 mod node_conditions;
+mod overload;
 mod patch;
 
 use std::collections::BTreeMap;
-use std::time::Duration;
 
 use entente_crds::broker::NodeStatus;
 use entente_crds::condition::types;
@@ -24,19 +24,11 @@ use crate::topology::names::pod_of_node;
 pub use certificate::CERTIFICATE_EXPIRING;
 pub use events::transitions;
 use node_conditions::{ConditionState, NodeConditions};
+pub use overload::{MEMORY_LOW, OVERLOADED, SLOW_ANSWERS, answers_slowly};
 pub use patch::patch;
 
 /// Condition: whether the volumes have the declared size. Set only while they do not.
 pub const VOLUMES_GROWN: &str = "VolumesGrown";
-/// Condition: whether the nodes answer simple requests slowly. Set only while they do.
-pub const OVERLOADED: &str = "Overloaded";
-/// Reason of [`OVERLOADED`]: the nodes answer slowly.
-pub const SLOW_ANSWERS: &str = "SlowAnswers";
-/// Response time of a simple request from which the nodes count as overloaded. Normally a response takes
-/// milliseconds. At this time the nodes lack processor time.
-const SLOW: Duration = Duration::from_millis(1_500);
-/// Response time down to which the nodes no longer count as overloaded.
-const QUICK: Duration = Duration::from_millis(500);
 pub const SINGLE_NODE: &str = "SingleNode";
 /// Reason: the image contains another RabbitMQ version than `spec.version` declares.
 pub const VERSION_MISMATCH: &str = "VersionMismatch";
@@ -141,21 +133,8 @@ pub fn next(before: &BrokerStatus, broker: &Broker, view: &Observations<'_>, now
         }
         None => conditions::remove(&mut after.conditions, VOLUMES_GROWN),
     }
-    if let Answer::Answered(ObservedCluster { response_time: took, .. }) = view.answer {
-        if *took >= SLOW {
-            let message = "the nodes take seconds for the simplest question: give them more processor time (spec.resources), or slow down who sends most";
-            conditions::set(
-                &mut after.conditions,
-                OVERLOADED,
-                Status::True,
-                SLOW_ANSWERS,
-                message,
-                broker.metadata.generation,
-                now,
-            );
-        } else if *took <= QUICK {
-            conditions::remove(&mut after.conditions, OVERLOADED);
-        }
+    if let Answer::Answered(cluster) = view.answer {
+        overload::write(&mut after.conditions, cluster, broker.metadata.generation, now);
     }
     feature_flags::write(&mut after.conditions, view.feature_flags, broker.metadata.generation, now);
     certificate::write(&mut after.conditions, broker, view.certificate_expiry, now);

@@ -1,3 +1,5 @@
+use std::time::Duration;
+
 use super::*;
 use crate::broker::events::Transition;
 use crate::broker::maintenance::WeakestQueue;
@@ -35,6 +37,7 @@ fn observed(running: &[bool]) -> ObservedCluster {
     ObservedCluster {
         nodes: running.iter().enumerate().map(node).collect(),
         version: "4.3.6".into(),
+        memory_percent: None,
         response_time: std::time::Duration::ZERO,
     }
 }
@@ -419,4 +422,17 @@ fn a_users_certificate_that_expires_soon_sets_a_condition() {
         (1, 0, 1)
     );
     assert!(conditions::get(&after(&expired, 90 * DAY).conditions, CERTIFICATE_EXPIRING).is_none(), "renewed");
+}
+
+#[test]
+fn low_memory_is_reported_before_the_alarm_and_until_there_is_room_again() {
+    let mut status = formed();
+    for (memory_percent, is_low) in
+        [(Some(79), false), (Some(80), true), (None, true), (Some(71), true), (Some(70), false), (None, false)]
+    {
+        let observed = ObservedCluster { memory_percent, ..observed(&[true; 3]) };
+        status = next(&status, &spec(|_| {}), &view(&pods(&[true; 3]), Answer::Answered(&observed)), at(20));
+        let reason = conditions::get(&status.conditions, OVERLOADED).map(|condition| condition.reason.as_str());
+        assert_eq!((reason, condition_of(&status, "Ready").0), (is_low.then_some(MEMORY_LOW), "True"), "{memory_percent:?}");
+    }
 }

@@ -5,6 +5,7 @@ use std::sync::{Arc, Mutex};
 use std::time::Duration;
 
 use async_trait::async_trait;
+use entente_broker::nodes::Selection;
 use entente_core::broker::external::{ObservedRabbitMq, ProbeError};
 use entente_core::broker::maintenance::quorum_members::{Member, QueueMembers};
 use entente_core::broker::maintenance::{Change, MemberChange, Members, Move};
@@ -40,7 +41,7 @@ impl BrokerProbe for FakeProbe {
         self.answer.lock().unwrap().clone()
     }
 
-    async fn members(&self, _: &Broker) -> Result<Option<Members>, String> {
+    async fn members(&self, _: &Broker, _: Selection) -> Result<Option<Members>, String> {
         Ok(self.members.lock().unwrap().clone())
     }
 
@@ -102,7 +103,7 @@ impl BrokerProbe for FakeProbe {
     async fn probe_external(&self, _: &Broker) -> Result<ObservedRabbitMq, ProbeError> {
         let tags = vec!["administrator".to_owned()];
         match self.answer.lock().unwrap().clone() {
-            Ok(ObservedCluster { nodes, version, response_time: _ }) => Ok(ObservedRabbitMq {
+            Ok(ObservedCluster { nodes, version, .. }) => Ok(ObservedRabbitMq {
                 version,
                 exchange_types: Vec::new(),
                 nodes: nodes.into_iter().map(|node| (node, Some(Vec::new()))).collect(),
@@ -217,8 +218,12 @@ impl World {
             alarms: Vec::new(),
         };
         let nodes = running.into_iter().enumerate().map(node).collect();
-        *self.probe.answer.lock().unwrap() =
-            Ok(ObservedCluster { nodes, version: "4.3.6".into(), response_time: std::time::Duration::ZERO });
+        *self.probe.answer.lock().unwrap() = Ok(ObservedCluster {
+            nodes,
+            version: "4.3.6".into(),
+            memory_percent: None,
+            response_time: std::time::Duration::ZERO,
+        });
     }
 
     /// Sets the queues' members: one queue with a member in sync on each node. The last node has the leader and a connection.
