@@ -4,8 +4,10 @@
 //! the API server's audit log and in the broker's access log.
 
 pub mod access_log;
+pub mod all_true;
 pub mod amqp;
 pub mod audit;
+pub mod bare_requests;
 pub mod broker;
 pub mod chaos;
 pub mod client_programs;
@@ -30,5 +32,6 @@ pub mod tenants;
 pub mod test_context;
 pub mod type_codes;
 pub mod typed_sender;
+pub mod until_ready;
 pub mod usage;
 pub mod wait;

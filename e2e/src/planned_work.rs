@@ -93,6 +93,16 @@ pub async fn run_image(cluster: &Cluster, image: Option<&str>, is_right: impl Fn
     .map(drop)
 }
 
+/// Sets `spec.resources` of the Broker, or removes them with `null`, and waits until the nodes have them.
+pub async fn set_resources(cluster: &Cluster, resources: serde_json::Value) -> Result<()> {
+    let before = broker(cluster).await?.metadata.generation;
+    let patch = Patch::Merge(json!({"spec": {"resources": resources}}));
+    if cluster.brokers(SYSTEM).patch(&cluster.broker, &PatchParams::default(), &patch).await?.metadata.generation != before {
+        wait_restarted(cluster, &request_restart(cluster).await?).await?;
+    }
+    wait_idle(cluster).await.map(drop)
+}
+
 /// Sets the desired number of the Broker's nodes.
 pub async fn resize(cluster: &Cluster, replicas: i32) -> Result<()> {
     let patch = Patch::Merge(json!({"spec": {"replicas": replicas}}));

@@ -1,19 +1,22 @@
 //! Many namespaces, each with two Queues and a Client, like preview environments or the teams of a large company.
 
+use std::collections::HashSet;
 use std::ops::Range;
 use std::time::{Duration, Instant, SystemTime, UNIX_EPOCH};
 
 use anyhow::{Result, ensure};
+use entente_crds::condition::types;
 use entente_crds::{Client, Queue};
 use futures::{StreamExt, TryStreamExt, stream};
-use kube::Api;
+use jiff::Timestamp;
 use kube::api::{DeleteParams, ListParams};
 use serde_json::{Value, json};
 
+use crate::all_true::wait_all_true;
 use crate::broker::BrokerAccess;
 use crate::cluster::{Cluster, SYSTEM};
 use crate::namespace_cleanup::PREFIX;
-use crate::object::{Kind, Objects, is_ready};
+use crate::object::Objects;
 use crate::wait::{seconds, wait_until};
 
 /// Number of concurrent requests when objects are created or deleted.
@@ -47,19 +50,28 @@ impl Tenants {
         format!("{}-{number}", self.label)
     }
 
-    /// Creates `count` namespaces, and waits until all of their objects are Ready.
-    pub async fn create_ready(&self, count: usize) -> Result<()> {
-        let made = stream::iter(0..count).map(|number| self.make(number)).buffer_unordered(CONCURRENT_REQUESTS);
-        made.try_for_each(|()| async { Ok(()) }).await?;
-        self.all_ready::<Queue>(count * queues().len()).await?;
-        self.all_ready::<Client>(count).await
+    /// Creates namespaces with their objects.
+    pub async fn create(&self, numbers: Range<usize>) -> Result<()> {
+        stream::iter(numbers).map(Ok).try_for_each_concurrent(CONCURRENT_REQUESTS, |number| self.make(number)).await
+    }
+
+    /// Waits until all objects are Ready. Returns when the last one became so.
+    pub async fn wait_ready(&self) -> Result<Timestamp> {
+        let queues = wait_all_true::<Queue>(&self.cluster, &self.label, types::READY).await?;
+        Ok(queues.max(wait_all_true::<Client>(&self.cluster, &self.label, types::READY).await?))
+    }
+
+    /// Waits until all objects are Ready and the dead-letter queues exist. Returns since when this is so.
+    pub async fn wait_complete(&self) -> Result<Timestamp> {
+        let dead_letters = wait_all_true::<Queue>(&self.cluster, &self.label, types::DEAD_LETTER_READY).await?;
+        Ok(dead_letters.max(self.wait_ready().await?))
     }
 
     /// Waits until the broker has at most `most` of the namespaces' virtual hosts.
     pub async fn wait_virtual_hosts_left(&self, most: usize) -> Result<()> {
         wait_until("the virtual hosts of deleted namespaces are deleted", TIME_LIMIT, async || {
-            let hosts = self.broker.get("vhosts?columns=name").await?.unwrap_or_default();
-            let left = hosts.as_array().into_iter().flatten().filter_map(|host| host["name"].as_str());
+            let hosts = self.broker.get("entente/virtual-hosts").await?.unwrap_or_default();
+            let left = hosts["virtual_hosts"].as_array().into_iter().flatten().filter_map(|host| host["name"].as_str());
             let left = left.filter(|name| name.starts_with(&self.label)).count();
             tokio::time::sleep(seconds(2)).await;
             ensure!(left <= most, "{left} virtual hosts are left");
@@ -80,25 +92,6 @@ impl Tenants {
         Ok(())
     }
 
-    async fn all_ready<K: Kind>(&self, count: usize) -> Result<()> {
-        let all: Api<K> = Api::all(self.cluster.client.clone());
-        let kind = K::kind(&());
-        wait_until(&format!("every {kind} is Ready"), TIME_LIMIT, async || {
-            let found = all.list(&ListParams::default()).await?;
-            let in_this_run = |object: &&K| object.meta().namespace.as_ref().is_some_and(|name| name.starts_with(&self.label));
-            let ready = found.iter().filter(in_this_run).filter(|object| is_ready(*object)).count();
-            if ready < count {
-                // A list request costs the API server more the longer the list is. Requests without a pause would slow down the
-                // reconciles that this function waits for.
-                tokio::time::sleep(Duration::from_millis(2) * u32::try_from(count)?).await;
-            }
-            ensure!(ready >= count, "{ready} of {count} are");
-            Ok(true)
-        })
-        .await
-        .map(drop)
-    }
-
     /// Deletes namespaces concurrently, and waits until they are deleted.
     pub async fn remove(&self, numbers: Range<usize>) -> Result<Duration> {
         let (begin, namespaces) = (Instant::now(), self.cluster.namespaces());
@@ -112,7 +105,7 @@ impl Tenants {
             .buffer_unordered(CONCURRENT_REQUESTS)
             .try_for_each(|()| async { Ok(()) })
             .await?;
-        let names: Vec<String> = numbers.map(|number| self.name(number)).collect();
+        let names: HashSet<String> = numbers.map(|number| self.name(number)).collect();
         wait_until("the namespaces are deleted", TIME_LIMIT, async || {
             let left = namespaces.list_metadata(&ListParams::default()).await?;
             let left = left.iter().filter(|one| one.metadata.name.as_ref().is_some_and(|name| names.contains(name))).count();

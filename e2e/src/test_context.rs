@@ -140,9 +140,11 @@ impl TestContext {
     pub async fn delete_all(&self, limit: Duration) -> Result<()> {
         self.queues().delete_collection(&DeleteParams::default(), &ListParams::default()).await?;
         let queues = self.queues();
-        wait_until("all Queues are deleted", limit, async || Ok(queues.list(&ListParams::default()).await?.items.is_empty()))
-            .await
-            .map(drop)
+        wait_until("all Queues are deleted", limit, async || {
+            Ok(queues.list(&ListParams::default().limit(1)).await?.items.is_empty())
+        })
+        .await
+        .map(drop)
     }
 
     /// Changes a Queue by a merge patch.

@@ -19,6 +19,8 @@ pub struct Usage {
     pub cpu_seconds: f64,
     /// Resident memory in MiB.
     pub resident_mib: f64,
+    /// The most resident memory so far.
+    pub peak_mib: f64,
 }
 
 impl Usage {
@@ -30,9 +32,10 @@ impl Usage {
             let found = processes(pod.metadata.uid.as_deref().unwrap_or_default(), name)?;
             ensure!(!found.is_empty(), "{:?} runs no {name} on this machine", pod.metadata.name);
             for process in found {
-                let Self { cpu_seconds, resident_mib } = Self::read(process)?;
+                let Self { cpu_seconds, resident_mib, peak_mib } = Self::read(process)?;
                 sum.cpu_seconds += cpu_seconds;
                 sum.resident_mib += resident_mib;
+                sum.peak_mib += peak_mib;
             }
         }
         Ok(sum)
@@ -44,8 +47,10 @@ impl Usage {
             fs::read_to_string(&path).with_context(|| path)
         };
         let cpu_seconds = cpu_seconds(&read("stat")?).context("a stat of an unknown form")?;
-        let resident_mib = resident_mib(&read("status")?).context("a status of an unknown form")?;
-        Ok(Self { cpu_seconds, resident_mib })
+        let status = read("status")?;
+        let (resident_mib, peak_mib) =
+            mib(&status, "VmRSS:").zip(mib(&status, "VmHWM:")).context("a status of an unknown form")?;
+        Ok(Self { cpu_seconds, resident_mib, peak_mib })
     }
 
     /// Returns the seconds of CPU time since an earlier reading.
@@ -61,8 +66,8 @@ fn cpu_seconds(stat: &str) -> Option<f64> {
     Some((user + system) / TICKS_PER_SECOND)
 }
 
-fn resident_mib(status: &str) -> Option<f64> {
-    let line = status.lines().find_map(|line| line.strip_prefix("VmRSS:"))?;
+fn mib(status: &str, field: &str) -> Option<f64> {
+    let line = status.lines().find_map(|line| line.strip_prefix(field))?;
     let kib: f64 = line.trim().strip_suffix("kB")?.trim().parse().ok()?;
     Some(kib / 1024.0)
 }
@@ -76,8 +81,8 @@ mod tests {
         let stat = "42 (a) b (c) S 1 42 42 0 -1 4194560 100 0 0 0 250 50 7 7 20 0 9 0 1000 1000000 500 18446744073709551615";
         assert_eq!(cpu_seconds(stat), Some(3.0));
         assert_eq!(cpu_seconds("42 (x) S 1"), None);
-        assert_eq!(resident_mib("Name:\tx\nVmRSS:\t    2048 kB\nThreads:\t1\n"), Some(2.0));
-        assert_eq!(resident_mib("Name:\tx\n"), None);
+        assert_eq!(mib("Name:\tx\nVmRSS:\t    2048 kB\nThreads:\t1\n", "VmRSS:"), Some(2.0));
+        assert_eq!(mib("Name:\tx\n", "VmRSS:"), None);
     }
 
     #[test]

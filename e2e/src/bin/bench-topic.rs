@@ -4,7 +4,7 @@ use std::time::{Duration, Instant};
 
 use anyhow::{Context, Result, ensure};
 use clap::Parser;
-use entente_amqp::{Connection, Outgoing, address};
+use entente_amqp::{Connection, Outgoing, Sender, address};
 use entente_crds::{Queue, Subscription, Topic};
 use entente_e2e::object::{Objects, is_ready};
 use entente_e2e::quantiles::quantile;
@@ -17,10 +17,12 @@ use serde_json::json;
 
 const SIZES: [usize; 4] = [1, 10, 100, 1_000];
 /// Number of messages that are sent one at a time.
-const SENT_ONE_BY_ONE: usize = 300;
+const SENT_ONE_BY_ONE: usize = 100;
 /// Number of unsettled messages when throughput is measured, and the number of all messages.
 const WINDOW: usize = 200;
-const PIPELINED: usize = 6_000;
+const PIPELINED: usize = 2_000;
+/// Number of turns with the baseline.
+const TURNS: usize = 3;
 /// Number of Subscriptions that are created concurrently.
 const CONCURRENT_REQUESTS: usize = 16;
 
@@ -29,7 +31,7 @@ const CONCURRENT_REQUESTS: usize = 16;
 /// Needs the chart installed on an otherwise idle cluster. Each Subscription has a filter of its own, and each message matches one of them, so that
 /// what grows is the number of filters that are tried and not the number of copies. Latency is from before a send until the broker has
 /// accepted the message, one at a time; throughput is of 200 messages on their way at once; arrival is from before a send until a
-/// consumer of the Subscription that matches has the message. Everything that is made is removed afterwards.
+/// consumer of the Subscription that matches has the message. The baseline, in turns, is a fanout exchange with one queue. Everything that is made is removed afterwards.
 #[derive(Parser)]
 struct Options {}
 
@@ -45,6 +47,9 @@ async fn main() -> Result<()> {
         Objects::<Queue>::of(&context.cluster, &context.namespace)
             .create_ready("undeliverable", json!({"deletionPolicy": "Delete"}))
             .await?;
+        let bound = format!("bindings/{}/e/amq.fanout/q/undeliverable", context.namespace);
+        let (status, text) = context.broker.post(&bound, json!({})).await?;
+        ensure!(status.is_success(), "the baseline cannot be bound: {text}");
         let mut made = 0;
         for size in SIZES {
             subscribe(context, made, size, &mut report).await?;
@@ -86,7 +91,32 @@ async fn subscribe(context: &TestContext, from: usize, to: usize, report: &mut R
 async fn measure(context: &TestContext, size: usize, report: &mut Report) -> Result<()> {
     let case = format!("{size} subscriptions");
     let connection = context.broker.connect(&context.namespace).await?;
-    let mut sender = connection.sender(&address::exchange("topic.orders", "")).await?;
+    let mut topic = connection.sender(&address::exchange("topic.orders", "")).await?;
+    let mut fanout = connection.sender(&address::exchange("amq.fanout", "")).await?;
+    let mut turns = Vec::new();
+    for _ in 0..TURNS {
+        turns.push((send(&mut topic, size).await?, send(&mut fanout, size).await?));
+    }
+    for (place, (metric, unit)) in [("accepted_p50", "ms"), ("accepted_p99", "ms"), ("throughput", "1/s")].into_iter().enumerate()
+    {
+        let (mut values, mut ratios): (Vec<f64>, Vec<f64>) =
+            turns.iter().map(|(own, bare)| (own[place], own[place] / bare[place])).unzip();
+        values.sort_by(f64::total_cmp);
+        ratios.sort_by(f64::total_cmp);
+        report.add(&case, metric, unit, quantile(&values, 0.5), "");
+        for (name, share) in [("ratio", 0.5), ("lowest_ratio", 0.0), ("highest_ratio", 1.0)] {
+            report.add(&case, &format!("{metric}_{name}"), "", quantile(&ratios, share), "");
+        }
+    }
+    topic.close().await?;
+    fanout.close().await?;
+    arrival(context, &connection, size, &case, report).await?;
+    connection.close().await?;
+    Ok(())
+}
+
+/// Returns the milliseconds until a single message is accepted (p50, p99), and the messages per second with many in flight.
+async fn send(sender: &mut Sender, size: usize) -> Result<[f64; 3]> {
     let mut took = Vec::with_capacity(SENT_ONE_BY_ONE);
     for number in 0..SENT_ONE_BY_ONE {
         let begun = Instant::now();
@@ -94,8 +124,6 @@ async fn measure(context: &TestContext, size: usize, report: &mut Report) -> Res
         took.push(begun.elapsed());
     }
     took.sort();
-    report.add(&case, "accepted_p50", "ms", millis(quantile(&took, 0.5)), "");
-    report.add(&case, "accepted_p99", "ms", millis(quantile(&took, 0.99)), "");
 
     let begun = Instant::now();
     for chunk in 0..PIPELINED / WINDOW {
@@ -107,11 +135,7 @@ async fn measure(context: &TestContext, size: usize, report: &mut Report) -> Res
             outcome.outcome().await?.accepted()?;
         }
     }
-    report.add(&case, "throughput", "1/s", ratio(PIPELINED, begun.elapsed()), "");
-    sender.close().await?;
-    arrival(context, &connection, size, &case, report).await?;
-    connection.close().await?;
-    Ok(())
+    Ok([millis(quantile(&took, 0.5)), millis(quantile(&took, 0.99)), ratio(PIPELINED, begun.elapsed())])
 }
 
 /// Measures the time until the consumer of the last Subscription has the message.

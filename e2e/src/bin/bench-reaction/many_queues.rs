@@ -2,7 +2,7 @@
 //! regularly the scaler runs. The same Queues without `spec.scaling` are the baseline. Then they sleep, then spikes are measured
 //! beside them, and last ten of them receive one message a second each.
 //!
-//! The Queues are quorum queues without dead-letter queues. Each has its own Deployment. Only the ten Deployments get replicas.
+//! The Queues are quorum queues that share a dead-letter queue. Each has its own Deployment. Only the ten Deployments get replicas.
 
 use std::time::Duration;
 
@@ -25,7 +25,7 @@ use kube::api::{DeleteParams, ListParams, PostParams};
 use serde_json::{Value, json};
 
 /// Seconds for which each case is measured.
-const MEASURED_SECONDS: u64 = 45;
+const MEASURED_SECONDS: u64 = 60;
 /// Number of Queues that receive messages in the second case.
 const BUSY: usize = 10;
 /// Number of concurrent requests when objects are created.
@@ -33,6 +33,7 @@ const CONCURRENT_REQUESTS: usize = 16;
 /// Time limit for creating and deleting this many objects on a slow machine.
 const TIME_LIMIT: Duration = Duration::from_mins(10);
 
+const DEAD_LETTERS: &str = "dead-ones";
 const TICKS: &str = "entente_autoscaler_tick_seconds";
 const AGES: &str = "entente_autoscaler_sample_age_seconds";
 
@@ -59,7 +60,9 @@ async fn measure_all(context: &TestContext, count: usize, spikes: usize, report:
     let case = format!("{count} at rest");
     let asleep = measure_case(context, &case, report, rest).await?;
     report.add(&case, "broker_cpu_percent_more", "%", asleep - unscaled, "<= 5");
-    crate::spikes::measure(&format!("from zero beside {count}"), 0, spikes, report).await?;
+    if spikes > 0 {
+        crate::spikes::measure(&format!("from zero beside {count}"), 0, spikes, report).await?;
+    }
     let busy = count.min(BUSY);
     measure_case(context, &format!("{count} with a trickle"), report, async || send_every_second(context, busy).await).await?;
     let scaled_up = deployments(context).list(&ListParams::default()).await?;
@@ -79,7 +82,10 @@ fn deployments(context: &TestContext) -> Api<Deployment> {
 
 async fn make(context: &TestContext, count: usize) -> Result<()> {
     operator::wait_leader(&context.cluster).await?;
-    context.create_many("q", count, &json!({"deadLetter": {"discard": true}, "deletionPolicy": "Delete"})).await?;
+    context.create_ready(DEAD_LETTERS, json!({"deletionPolicy": "Delete"})).await?;
+    context
+        .create_many("q", count, &json!({"deadLetter": {"queueRef": {"name": DEAD_LETTERS}}, "deletionPolicy": "Delete"}))
+        .await?;
     println!("{count} Queues Ready in {:?} after the last was made", context.wait_all_ready(TIME_LIMIT).await?);
     let access: Vec<Value> = (0..count.min(BUSY))
         .map(|number| json!({"name": name(number), "queueRef": {"name": name(number)}, "verbs": ["Receive"]}))
@@ -101,7 +107,8 @@ async fn wait_until_idle(context: &TestContext) -> Result<()> {
     wait_until("every Queue has a scaling status, and every Deployment is observed", TIME_LIMIT, async || {
         tokio::time::sleep(seconds(2)).await;
         let queues = context.queues().list(&ListParams::default()).await?;
-        let without_scaling = queues.iter().filter(|queue| status(*queue)["scaling"].is_null()).count();
+        let without_scaling =
+            queues.iter().filter(|queue| queue.spec.scaling.is_some() && status(*queue)["scaling"].is_null()).count();
         let all = deployments(context).list(&ListParams::default()).await?;
         let unobserved = all
             .iter()

@@ -11,8 +11,8 @@ use futures::try_join;
 use serde_json::json;
 
 use crate::broker_alone;
-use crate::until_ready::ReadyWatch;
 use entente_e2e::report::Report;
+use entente_e2e::until_ready::ReadyWatch;
 
 const TURNS: usize = 3;
 

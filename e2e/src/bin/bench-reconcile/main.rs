@@ -5,7 +5,7 @@ mod broker_alone;
 mod burst;
 mod one_queue;
 mod restart;
-mod until_ready;
+mod subscriptions;
 
 use anyhow::Result;
 use clap::{Parser, ValueEnum};
@@ -39,6 +39,8 @@ enum Case {
     One,
     /// Many Queues at once.
     Burst,
+    /// Subscriptions with settings of their own, as many as --queues.
+    Subscriptions,
     /// What an operator writes that finds everything as it should be.
     Restart,
     /// What a large contract waits for the webhook.
@@ -76,6 +78,10 @@ async fn measure(options: &Options, report: &mut Report) -> Result<()> {
                     burst::measure(context, alone, burst, report).await
                 })
                 .await?;
+            }
+            Case::Subscriptions => {
+                with_test_context("bench-subscriptions", async |context| subscriptions::measure(context, queues, report).await)
+                    .await?;
             }
             Case::Restart => {
                 with_test_context("bench-restart", async |context: &TestContext| restart::measure(context, queues, report).await)

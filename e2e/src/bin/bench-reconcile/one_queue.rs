@@ -10,7 +10,7 @@ use entente_e2e::wait::seconds;
 use serde_json::json;
 
 use crate::broker_alone;
-use crate::until_ready::ReadyWatch;
+use entente_e2e::until_ready::ReadyWatch;
 
 pub async fn measure(context: &TestContext, alone: &TestContext, tries: usize, report: &mut Report) -> Result<()> {
     // The first Queue also creates the virtual host.

@@ -1,9 +1,11 @@
 //! `make bench-scale`: measures many namespaces, and many Queues in one namespace.
 
-mod broker_alone;
+mod cpu_quota;
 mod idle_and_restart;
 mod many_namespaces;
 mod many_queues;
+mod overload;
+mod rate;
 
 use anyhow::Result;
 use clap::{Parser, ValueEnum};
@@ -31,6 +33,8 @@ enum Case {
     Namespaces,
     /// Many Queues in one.
     Queues,
+    /// Five minutes in which the broker gets a tenth of the processors, beside a tenth of the namespaces.
+    Overload,
 }
 
 #[tokio::main]
@@ -42,6 +46,7 @@ async fn main() -> Result<()> {
         outcome = match case {
             Case::Namespaces => many_namespaces::measure(namespaces, &mut report).await,
             Case::Queues => many_queues::measure(queues, &mut report).await,
+            Case::Overload => overload::measure(namespaces.div_ceil(10), &mut report).await,
         };
         if outcome.is_err() {
             break;

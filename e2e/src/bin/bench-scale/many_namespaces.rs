@@ -1,18 +1,24 @@
-//! Measures many namespaces, each with two Queues and a Client.
+//! Measures many namespaces that come and go, each with two Queues and a Client.
 
-use std::time::Instant;
+use std::collections::BTreeSet;
+use std::time::{Duration, Instant};
 
 use anyhow::Result;
-use entente_e2e::operator;
+use entente_core::client::access::front_exchanges;
+use entente_core::client::password::PasswordHash;
+use entente_core::client::users::{Permission, UserAction};
+use entente_core::topology::plan::Action;
+use entente_crds::Queue;
+use entente_e2e::bare_requests::{self, Planner, Request};
 use entente_e2e::report::Report;
 use entente_e2e::tenants::{Tenants, queues};
-use futures::{StreamExt, TryStreamExt, stream};
+use jiff::Timestamp;
 
-use super::{broker_alone, idle_and_restart};
+use super::idle_and_restart::{measure_idle, measure_repair, measure_usage, restart};
+use super::rate::report_rate;
 
-/// Number of namespaces for the baseline without an operator. The baseline is measured twice: at an empty broker, and beside all
-/// other namespaces, because the broker becomes slower as it fills.
-const BASELINE: usize = 100;
+/// Number of namespaces for each baseline.
+const BASELINE: u32 = 48;
 /// Number of Entente's objects in a namespace.
 const OBJECTS: usize = 3;
 
@@ -24,39 +30,53 @@ pub async fn measure(count: usize, report: &mut Report) -> Result<()> {
 }
 
 async fn measure_all(tenants: &Tenants, count: usize, report: &mut Report) -> Result<()> {
-    let case = format!("namespaces {count}");
-    operator::wait_leader(&tenants.cluster).await?;
+    let (case, cluster) = (format!("namespaces {count}"), &tenants.cluster);
+    measure_usage(cluster, &format!("{case} before"), Duration::from_secs(15), report).await?;
     let empty = baseline(tenants).await?;
-    report.add("broker alone", "objects_per_s", "1/s", empty, "");
-    let begin = Instant::now();
-    tenants.create_ready(count).await?;
-    let took = begin.elapsed().as_secs_f64();
-    #[allow(clippy::cast_precision_loss)]
-    let rate = (broker_alone::actions("n", &queues())?.len() * count) as f64 / took;
-    let full = baseline(tenants).await?;
-    report.add(&format!("broker alone beside {count}"), "objects_per_s", "1/s", full, "");
-    let baseline = 2.0 / (1.0 / empty + 1.0 / full);
-    report.add(&case, "seconds", "s", took, "");
-    report.add(&case, "objects_per_s", "1/s", rate, "");
-    report.add(&case, "objects_per_s_ratio", "", rate / baseline, ">= 0.7");
-    idle_and_restart::measure_idle(&tenants.cluster, &case, report).await?;
-    idle_and_restart::restart(&tenants.cluster, &case, count * OBJECTS, report).await?;
-    report.add(&case, "half_gone_seconds", "s", tenants.remove(0..count / 2).await?.as_secs_f64(), "");
-    let begin = Instant::now();
-    tenants.wait_virtual_hosts_left(count - count / 2).await?;
-    report.add(&case, "nothing_left_seconds", "s", begin.elapsed().as_secs_f64(), "<= 3600");
-    Ok(())
+    let begin = Timestamp::now();
+    tenants.create(0..count).await?;
+    let (complete, ready) = (tenants.wait_complete().await?, tenants.wait_ready().await?);
+    measure_idle(cluster, &case, report).await?;
+    restart(cluster, &case, count * OBJECTS, report).await?;
+    measure_repair(&tenants.broker, &format!("{}-0", tenants.label), "mails", &case, report).await?;
+    let bare = [empty, baseline(tenants).await?];
+    report_rate(report, &case, count, bare, [ready, complete].map(|end| end.duration_since(begin)), ">= 0.7")?;
+
+    for (half, numbers, left) in [("first", 0..count / 2, count - count / 2), ("second", count / 2..count, 0)] {
+        let (case, begin) = (format!("{case} {half} half"), Instant::now());
+        report.add(&case, "gone_seconds", "s", tenants.remove(numbers).await?.as_secs_f64(), "");
+        tenants.wait_virtual_hosts_left(left).await?;
+        report.add(&case, "nothing_left_seconds", "s", begin.elapsed().as_secs_f64(), "<= 3600");
+    }
+    measure_usage(cluster, &format!("{case} afterwards"), Duration::from_mins(1), report).await.map(drop)
 }
 
-/// Declares the same objects at the broker without an operator, except for the users.
-async fn baseline(tenants: &Tenants) -> Result<f64> {
-    let virtual_host = |number| format!("{}-bare-{number}", tenants.label);
-    let lists: Result<Vec<_>> = (0..BASELINE)
-        .map(|number| Ok((virtual_host(number), broker_alone::actions(&virtual_host(number), &queues())?)))
-        .collect();
-    let rate = broker_alone::rate(&tenants.broker, lists?).await;
-    let removed =
-        stream::iter(0..BASELINE).map(async |number| tenants.broker.delete(&format!("vhosts/{}", virtual_host(number))).await);
-    removed.buffer_unordered(4).try_for_each(|()| async { Ok(()) }).await?;
-    rate
+/// Returns the time that the broker alone takes for one namespace.
+async fn baseline(tenants: &Tenants) -> Result<Duration> {
+    let names = (0..BASELINE).map(|number| format!("{}-bare-{number}", tenants.label));
+    let lists: Vec<_> = names.clone().map(|name| requests(&name)).collect::<Result<_>>()?;
+    let took = bare_requests::send(&tenants.broker, &lists).await;
+    let removal = |name: String| {
+        vec![Request::User(UserAction::Delete { user: name.clone() }), Request::Topology(name, Action::DeleteVirtualHost)]
+    };
+    bare_requests::send(&tenants.broker, &names.map(removal).collect::<Vec<_>>()).await?;
+    Ok(took? / BASELINE)
+}
+
+fn requests(name: &str) -> Result<Vec<Request>> {
+    let (mut planner, mut requests) = Planner::new(name)?;
+    for (queue, spec) in queues() {
+        requests.extend(planner.object::<Queue>(&queue, &spec)?);
+    }
+    requests.extend(planner.desired(&front_exchanges(&["orders".to_owned()].into()))?);
+    let permission = Permission { configure: "^$".into(), write: "^queue\\.orders$".into(), read: "^orders$".into() };
+    requests.extend([
+        Request::User(UserAction::Put {
+            user: name.into(),
+            password_hash: PasswordHash::new(String::new()),
+            tags: BTreeSet::new(),
+        }),
+        Request::User(UserAction::SetPermission { user: name.into(), virtual_host: name.into(), permission }),
+    ]);
+    Ok(requests)
 }

@@ -19,9 +19,10 @@ async fn i7_at_rest_fifty_namespaces_are_asked_for_at_once_and_empty_ones_leave_
     let tenants = Tenants::begin().await?;
     operator::wait_leader(&tenants.cluster).await?;
     let outcome = async {
-        tenants.create_ready(NAMESPACES).await?;
-        // Dead-letter queues come a moment later.
-        tokio::time::sleep(seconds(10)).await;
+        tenants.create(0..NAMESPACES).await?;
+        tenants.wait_complete().await?;
+        // The last events of the broker come a moment later.
+        tokio::time::sleep(seconds(5)).await;
         let asked = at_rest(&tenants.cluster).await?;
         println!("{} requests within {REST} s", asked.len());
         ensure!(asked.len() <= REQUESTS, "{} requests: {:?}", asked.len(), access_log::tally(&asked));

@@ -3,10 +3,10 @@
 use std::collections::HashMap;
 use std::time::{Duration, Instant};
 
+use crate::queue::is_ready;
+use crate::test_context::TestContext;
 use anyhow::{Context, Result, bail};
 use entente_crds::Queue;
-use entente_e2e::queue::is_ready;
-use entente_e2e::test_context::TestContext;
 use futures::{StreamExt, TryStreamExt, stream::BoxStream};
 use kube::Api;
 use kube::api::{ListParams, WatchEvent, WatchParams};
@@ -23,7 +23,8 @@ impl ReadyWatch {
     /// Starts the watch.
     pub async fn begin(context: &TestContext) -> Result<Self> {
         let queues = context.queues();
-        let version = queues.list(&ListParams::default()).await?.metadata.resource_version.context("the list has no version")?;
+        let version =
+            queues.list(&ListParams::default().limit(1)).await?.metadata.resource_version.context("the list has no version")?;
         let events = queues.watch(&WatchParams::default(), &version).await?.boxed();
         Ok(Self { queues, version, events, ready_since: HashMap::new() })
     }
