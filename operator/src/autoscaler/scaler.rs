@@ -97,11 +97,11 @@ impl Scaler {
         if self.failed_at.is_some_and(|at| at.elapsed() < RETRY_INTERVAL) {
             return;
         }
-        let now = Instant::now();
+        let (now, is_first) = (Instant::now(), self.ticked_at.is_none());
         if let Some(before) = self.ticked_at.replace(now) {
             self.shared.metrics.tick_seconds.observe(now.duration_since(before).as_secs_f64());
         }
-        match self.decide(object).await {
+        match self.decide(object, is_first).await {
             Ok(decision) => {
                 self.failed_at = None;
                 self.reporter.decision(object, &decision, &self.state).await;
@@ -116,14 +116,19 @@ impl Scaler {
         }
     }
 
-    async fn decide(&mut self, object: &ScaledObject) -> Result<Decision, ScaleError> {
+    async fn decide(&mut self, object: &ScaledObject, is_first: bool) -> Result<Decision, ScaleError> {
+        let mut observed = match self.observed.take().filter(|observed| !observed.is_old(self.state.is_quiet())) {
+            Some(observed) => observed,
+            // After a start of the operator, all scalers read their targets at the same moment.
+            None if is_first => {
+                let _permit = self.shared.throttle.acquire(&object.namespace).await;
+                self.target.read().await?
+            }
+            None => self.target.read().await?,
+        };
         let (reading, read_at) = {
             let depths = self.depths.borrow_and_update();
             (object.config.relevant(depths.reading(&object.virtual_host, &object.queues)), depths.read_at)
-        };
-        let mut observed = match self.observed.take().filter(|observed| !observed.is_old(self.state.is_quiet())) {
-            Some(observed) => observed,
-            None => self.target.read().await?,
         };
         let now = Timestamp::now();
         if let Some(read_at) = read_at {

@@ -14,7 +14,7 @@ use kube::runtime::reflector::{ObjectRef, Store};
 
 use crate::controller::context::SharedContext;
 use crate::controller::missed_finalizer::clean_up_after_missed_finalizers;
-use crate::k8s::throttle::NamespaceLimit;
+use crate::k8s::throttle::KeyedLimit;
 use crate::k8s::watch::Watched;
 use crate::metrics::{KindLabel, ReconcileLabels};
 
@@ -72,7 +72,7 @@ pub async fn run<R: Reconciler>(
     tokio::spawn(clean_up_after_missed_finalizers(Arc::clone(&reconciler), objects.clone(), watched.deletions()));
     // The limit is for each namespace. With kube's limit for all, the thousand objects of one namespace would delay the single
     // object of another namespace (invariant I7).
-    let limit = NamespaceLimit::default();
+    let limit = KeyedLimit::default();
     Controller::for_stream(pending(), objects.clone())
         .with_config(Config::default().concurrency(0))
         .reconcile_on(watched.updates())
@@ -93,7 +93,7 @@ pub async fn run<R: Reconciler>(
 async fn limited_reconcile<R: Reconciler>(
     object: Arc<R::Object>,
     objects: Store<R::Object>,
-    limit: NamespaceLimit<AT_ONCE_IN_NAMESPACE>,
+    limit: KeyedLimit<AT_ONCE_IN_NAMESPACE>,
     reconciler: Arc<R>,
 ) -> Result<Action, R::Error> {
     let _permit = limit.acquire(object.meta().namespace.as_deref().unwrap_or_default()).await;

@@ -17,21 +17,21 @@ const MAX_PER_NAMESPACE: usize = 8;
 #[derive(Clone, Debug)]
 pub struct Throttle {
     total: Arc<Semaphore>,
-    namespaces: NamespaceLimit<MAX_PER_NAMESPACE>,
+    namespaces: KeyedLimit<MAX_PER_NAMESPACE>,
 }
 
-/// Permits `MOST` things at a time in each namespace. Clones share the permits.
+/// Permits `MOST` things at a time for each key, such as a namespace. Clones share the permits.
 #[derive(Clone, Debug, Default)]
-pub struct NamespaceLimit<const MOST: usize>(Arc<Mutex<HashMap<String, Arc<Semaphore>>>>);
+pub struct KeyedLimit<const MOST: usize>(Arc<Mutex<HashMap<String, Arc<Semaphore>>>>);
 
-impl<const MOST: usize> NamespaceLimit<MOST> {
+impl<const MOST: usize> KeyedLimit<MOST> {
     /// Waits for a permit. A semaphore is never closed; if it were, work without a permit would still be right.
-    pub async fn acquire(&self, namespace: &str) -> Option<OwnedSemaphorePermit> {
+    pub async fn acquire(&self, key: &str) -> Option<OwnedSemaphorePermit> {
         let semaphore = {
-            let mut namespaces = self.0.lock().unwrap_or_else(PoisonError::into_inner);
+            let mut semaphores = self.0.lock().unwrap_or_else(PoisonError::into_inner);
             // Removes unused semaphores. They are created again when needed.
-            namespaces.retain(|name, semaphore| Arc::strong_count(semaphore) > 1 || name == namespace);
-            Arc::clone(namespaces.entry(namespace.to_owned()).or_insert_with(|| Arc::new(Semaphore::new(MOST))))
+            semaphores.retain(|name, semaphore| Arc::strong_count(semaphore) > 1 || name == key);
+            Arc::clone(semaphores.entry(key.to_owned()).or_insert_with(|| Arc::new(Semaphore::new(MOST))))
         };
         semaphore.acquire_owned().await.ok()
     }
@@ -46,7 +46,7 @@ pub struct WritePermit {
 
 impl Default for Throttle {
     fn default() -> Self {
-        Self { total: Arc::new(Semaphore::new(MAX_TOTAL)), namespaces: NamespaceLimit::default() }
+        Self { total: Arc::new(Semaphore::new(MAX_TOTAL)), namespaces: KeyedLimit::default() }
     }
 }
 

@@ -23,7 +23,12 @@ use super::queue_names::QueueNames;
 use super::requeue::{RequeueStreams, Requeuer};
 use super::version_refusals::VersionRefusals;
 use crate::foreground::Foreground;
+use crate::k8s::throttle::KeyedLimit;
 use crate::metrics::Metrics;
+
+/// Limit of concurrent attempts to open the connection to one Broker. After a start every object asks at once, and thousands of
+/// requests for the same Secret would cost the operator its lease.
+const ATTEMPTS_AT_ONCE: usize = 4;
 
 /// How connections observe their brokers.
 #[derive(Clone, Copy, Debug)]
@@ -51,6 +56,7 @@ pub struct ConnectionPool {
     /// Refused access to versions of contracts at all brokers, for the `ServiceContract`s.
     pub version_refusals: Arc<VersionRefusals>,
     by_uid: Mutex<HashMap<String, Slot>>,
+    attempts: KeyedLimit<ATTEMPTS_AT_ONCE>,
 }
 
 #[derive(Debug)]
@@ -87,6 +93,7 @@ impl ConnectionPool {
             requeuer,
             version_refusals: Arc::new(VersionRefusals::new(contracts)),
             by_uid: Mutex::default(),
+            attempts: KeyedLimit::default(),
         };
         (Arc::new(pool), streams)
     }
@@ -94,9 +101,21 @@ impl ConnectionPool {
     /// Returns the connection to a Broker, and opens the connection if there is none.
     pub async fn get(&self, broker: &Broker) -> Result<Arc<BrokerConnection>, NoConnection> {
         let uid = broker.uid().unwrap_or_default();
-        if let Some(slot) = self.by_uid.lock().await.get(&uid) {
-            return Ok(Arc::clone(&slot.connection));
+        if let Some(connection) = self.opened(&uid).await {
+            return Ok(connection);
         }
+        let _permit = self.attempts.acquire(&uid).await;
+        match self.opened(&uid).await {
+            Some(connection) => Ok(connection),
+            None => Box::pin(self.open(broker, uid)).await,
+        }
+    }
+
+    async fn opened(&self, uid: &str) -> Option<Arc<BrokerConnection>> {
+        self.by_uid.lock().await.get(uid).map(|slot| Arc::clone(&slot.connection))
+    }
+
+    async fn open(&self, broker: &Broker, uid: String) -> Result<Arc<BrokerConnection>, NoConnection> {
         // The lock is not held during the call to the API server: one slow answer must not hold up all Brokers.
         let access = access::read(&self.client, &self.cluster_domain, broker).await?;
         let external = broker.spec.external.as_ref();
@@ -217,5 +236,49 @@ impl ConnectionPool {
             slot.connection.requeue_clients();
         }
         Ok(())
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use std::convert::Infallible;
+    use std::sync::atomic::{AtomicUsize, Ordering};
+
+    use kube::client::Body;
+    use kube::runtime::reflector::store;
+    use serde_json::json;
+
+    use super::*;
+
+    #[tokio::test]
+    async fn i7_a_thousand_objects_cause_few_requests_for_their_brokers_secret() {
+        static REQUESTS: AtomicUsize = AtomicUsize::new(0);
+        let slow_api = tower::service_fn(|_: http::Request<Body>| {
+            REQUESTS.fetch_add(1, Ordering::Relaxed);
+            std::future::pending::<Result<http::Response<Body>, Infallible>>()
+        });
+        let settings = ObserverSettings { resync: Duration::from_mins(1), events: false };
+        let objects = KubernetesObjects { queue_names: QueueNames::default(), contracts: store().0 };
+        let client = Client::new(slow_api, "n");
+        let (pool, _) = ConnectionPool::new(
+            client,
+            String::new(),
+            String::new(),
+            settings,
+            Foreground::default(),
+            Metrics::default(),
+            objects,
+        );
+        let mut callers = JoinSet::new();
+        for uid in ["a"; 1_000].into_iter().chain(["b"]) {
+            let broker =
+                serde_json::from_value(json!({"metadata": {"name": uid, "namespace": "n", "uid": uid}, "spec": {}})).unwrap();
+            let pool = Arc::clone(&pool);
+            callers.spawn(async move { pool.get(&broker).await.is_ok() });
+        }
+        for _ in 0..10_000 {
+            tokio::task::yield_now().await;
+        }
+        assert_eq!(REQUESTS.load(Ordering::Relaxed), ATTEMPTS_AT_ONCE + 1);
     }
 }
