@@ -108,8 +108,13 @@ async fn reconcile_existing(client: &Client, ctx: &ClientContext) -> Result<Acti
     reconciliation.publish_access_refusals(client);
     reconciliation.check_reachable()?;
     reconciliation.read_broker(client).await?;
-    let client = ensure_finalizer(ctx, client).await?;
-    Ok(reconciliation.write(&client, &access).await?)
+    if !finalizer::is_set(client) {
+        let _turn = connection.begin_creation(reconciliation.virtual_host).await;
+        let client = Box::pin(add_finalizer(ctx, client)).await?;
+        // Decides again: the turn may have taken minutes, in which Queues have come and grants have ended.
+        return Box::pin(reconcile_existing(&client, ctx)).await;
+    }
+    Ok(reconciliation.write(client, &access).await?)
 }
 
 fn check_is_active(ctx: &ClientContext, client: &Client) -> Result<(), Stop> {
@@ -185,12 +190,10 @@ async fn connect(ctx: &ClientContext, location: &Location) -> Result<Arc<BrokerC
 }
 
 /// Adds the finalizer before the first write to the broker, and not earlier: a Client without users must not delay its deletion.
-async fn ensure_finalizer(ctx: &ClientContext, client: &Client) -> Result<Client, Error> {
-    if finalizer::is_set(client) {
-        return Ok(client.clone());
-    }
-    let status = client.status.clone();
-    Ok(Client { status, ..finalizer::add(ctx, client).await? })
+async fn add_finalizer(ctx: &ClientContext, client: &Client) -> Result<Client, Stop> {
+    let updated = finalizer::add(ctx, client).await.map_err(Error::from)?;
+    // An admission webhook may have removed it.
+    if finalizer::is_set(&updated) { Ok(Client { status: client.status.clone(), ..updated }) } else { Err(Stop::Requeue(WAIT)) }
 }
 
 /// A reconcile that has a connection to the broker.

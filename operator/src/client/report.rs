@@ -94,7 +94,7 @@ pub async fn write_status(
         let used = ctx.contracts_of(client);
         contract_notices::set_conditions(ctx, &own, used, &mut new.conditions, client.metadata.generation, now);
     }
-    Ok(status::write(ctx, &ctx.last_statuses, client, new).await?)
+    Ok(Box::pin(status::write(ctx, &ctx.last_statuses, client, new)).await?)
 }
 
 impl Reconciliation<'_> {

@@ -1,6 +1,5 @@
 //! The connection to one Broker: every call to its administration goes through a circuit breaker.
 
-use super::writes::WRITES_OF_BROKER;
 use std::collections::HashMap;
 use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
 use std::time::{Duration, Instant};
@@ -18,6 +17,7 @@ use super::requeue::Requeuer;
 use super::stale_counts::StaleCounts;
 use super::users::UserCache;
 use super::virtual_host::VirtualHostCache;
+use super::writes::{CREATIONS_OF_BROKER, WRITES_OF_BROKER};
 use crate::metrics::{BrokerRequestLabels, Metrics};
 
 /// Time without an answer of the broker after which the conditions of objects become `Unknown`.
@@ -61,6 +61,8 @@ pub struct BrokerConnection {
     last_error: Mutex<Option<String>>,
     /// Limits the concurrent writes to the Broker.
     pub(super) writes: Semaphore,
+    /// Limits the new objects that are set up at once.
+    pub(super) creations: Semaphore,
     virtual_hosts: Mutex<HashMap<String, Arc<VirtualHostCache>>>,
     pub(super) requeuer: Requeuer,
     pub(super) stale_counts: Mutex<StaleCounts>,
@@ -111,6 +113,7 @@ impl BrokerConnection {
             unreachable_since: Mutex::default(),
             last_error: Mutex::default(),
             writes: Semaphore::new(WRITES_OF_BROKER),
+            creations: Semaphore::new(CREATIONS_OF_BROKER),
             virtual_hosts: Mutex::default(),
             requeuer,
             stale_counts: Mutex::default(),

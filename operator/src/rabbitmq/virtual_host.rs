@@ -1,6 +1,5 @@
 //! The observed state of one virtual host: the answer of the last read, with the own writes since.
 
-use super::writes::WRITES_OF_VIRTUAL_HOST;
 use std::collections::BTreeMap;
 use std::sync::{Mutex, MutexGuard, PoisonError};
 use std::time::Instant;
@@ -13,6 +12,7 @@ use jiff::Timestamp;
 use tokio::sync::Semaphore;
 
 use super::own_writes::{OwnWrites, is_foreign_change, is_observed};
+use super::writes::{CREATIONS_OF_VIRTUAL_HOST, WRITES_OF_VIRTUAL_HOST};
 
 #[derive(Debug)]
 pub struct VirtualHostCache {
@@ -26,6 +26,8 @@ pub struct VirtualHostCache {
     /// Writes from before a read began would also be applied to its answer.
     reading: tokio::sync::Mutex<()>,
     pub writes: Semaphore,
+    /// Limits the new objects that are set up at once.
+    pub(super) creations: Semaphore,
     state: Mutex<State>,
 }
 
@@ -57,6 +59,7 @@ impl VirtualHostCache {
             byte_limit: tokio::sync::Mutex::default(),
             reading: tokio::sync::Mutex::default(),
             writes: Semaphore::new(WRITES_OF_VIRTUAL_HOST),
+            creations: Semaphore::new(CREATIONS_OF_VIRTUAL_HOST),
             state: Mutex::default(),
         }
     }

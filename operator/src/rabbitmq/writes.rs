@@ -1,5 +1,7 @@
 //! Writes to a broker: plans for virtual hosts, and actions on users.
 
+use std::time::Duration;
+
 use entente_broker::admin::AdminError;
 use entente_broker::users::UserAdmin;
 use entente_core::client::users::{ObservedUser, UserAction};
@@ -8,6 +10,7 @@ use entente_core::topology::model::VirtualHost;
 use entente_core::topology::plan::{Action, Plan};
 use entente_core::topology::virtual_host::diff;
 use futures::future::join_all;
+use tokio::sync::SemaphorePermit;
 
 use super::connection::{BrokerConnection, BrokerError};
 use super::virtual_host::VirtualHostCache;
@@ -17,10 +20,21 @@ pub const WRITES_OF_BROKER: usize = 10;
 /// Limit of concurrent writes for one namespace. The limit is lower than that of the whole Broker: a namespace with
 /// thousands of objects leaves room for the others (invariant I7).
 pub const WRITES_OF_VIRTUAL_HOST: usize = 8;
+/// Limits of new objects that are set up at once: enough to keep the writes busy. Without them, a thousand namespaces would all
+/// take their first step before any takes its second, and a repair or a revocation would wait behind thousands of writes.
+pub const CREATIONS_OF_BROKER: usize = 48;
+pub const CREATIONS_OF_VIRTUAL_HOST: usize = 24;
+/// The time in which a change normally reaches the other nodes.
+const REPLICATION: Duration = Duration::from_millis(100);
 /// RabbitMQ's tag for users that may send messages with the user-id of other users.
 const IMPERSONATOR: &str = "impersonator";
 
 impl BrokerConnection {
+    /// Waits until a new object may be set up. Its turn ends when the permits are dropped.
+    pub async fn begin_creation<'a>(&'a self, virtual_host: &'a VirtualHostCache) -> [Option<SemaphorePermit<'a>>; 2] {
+        [virtual_host.creations.acquire().await.ok(), self.creations.acquire().await.ok()]
+    }
+
     /// Creates the virtual host and what all queues in it need, as far as anything of this is missing.
     pub async fn ensure_virtual_host(
         &self,
@@ -74,6 +88,10 @@ impl BrokerConnection {
             // virtual host was interrupted, or the permissions were taken away.
             self.read(|admin| admin.ensure_own_permissions(&virtual_host.name)).await?;
             result = self.call("write", |admin| admin.execute(&virtual_host.name, action)).await;
+        } else if matches!((&result, action), (Err(BrokerError::Admin(AdminError::NotFound(_))), Action::Bind(_))) {
+            // The node that answered may not know yet of an end that was just declared at another node.
+            tokio::time::sleep(REPLICATION).await;
+            result = self.call("write", |admin| admin.execute(&virtual_host.name, action)).await;
         }
         result?;
         virtual_host.record_write(action);
@@ -102,8 +120,9 @@ impl BrokerConnection {
 #[cfg(test)]
 mod tests {
     use entente_core::client::password::PasswordHash;
-    use entente_core::topology::model::{Arguments, QueueDeclaration, QueueKind};
+    use entente_core::topology::model::{Arguments, Binding, QueueDeclaration, QueueKind};
     use entente_core::topology::virtual_host::virtual_host;
+    use futures::FutureExt;
 
     use super::*;
     use crate::rabbitmq::connection::tests::connection;
@@ -172,5 +191,28 @@ mod tests {
         let refused = connection.ensure_virtual_host(&host, &virtual_host("shop", "u"), &[]).await;
         assert!(matches!(refused, Err(BrokerError::NotOwned(_))));
         assert!(broker.take_written().is_empty());
+    }
+
+    #[tokio::test]
+    async fn i7_new_objects_take_turns_and_delay_neither_a_neighbour_nor_a_repair() {
+        let (_, connection) = connection();
+        let hosts = ["crowd", "neighbour", "late"].map(|name| connection.virtual_host(name));
+        let fill =
+            |place: usize| std::iter::from_fn(|| connection.begin_creation(&hosts[place]).now_or_never()).collect::<Vec<_>>();
+        let turns = [0, 1, 2].map(fill);
+        assert_eq!(
+            turns.each_ref().map(Vec::len),
+            [CREATIONS_OF_VIRTUAL_HOST, CREATIONS_OF_BROKER - CREATIONS_OF_VIRTUAL_HOST, 0]
+        );
+        connection.ensure_virtual_host(&hosts[0], &virtual_host("crowd", "u"), &[]).await.unwrap();
+    }
+
+    #[tokio::test]
+    async fn a_binding_whose_end_a_node_does_not_know_is_tried_once_more() {
+        let (broker, connection) = connection();
+        broker.fail_with(Some(AdminError::NotFound("q".into())));
+        let bind = Plan::of(Action::Bind(Binding::new("e", "q", "")));
+        assert!(connection.execute(&connection.virtual_host("shop"), &bind).await.is_err());
+        assert_eq!(broker.calls(), 2);
     }
 }

@@ -173,7 +173,7 @@ async fn write_status<K: TopologyController>(
     if *outcome != Outcome::Paused {
         object.add_conditions(ctx, &mut new, now);
     }
-    status::write(ctx, &ctx.last_statuses, object, new).await?;
+    Box::pin(status::write(ctx, &ctx.last_statuses, object, new)).await?;
     Ok(next)
 }
 
@@ -218,15 +218,16 @@ impl<'a, K: TopologyController> Reconciliation<'a, K> {
         // The finalizer is added before the first write to the broker, and not earlier: an object that never had broker
         // objects must not block its deletion.
         let is_new = !finalizer::is_set(&object);
-        let foreground = is_new.then(|| self.ctx.foreground.begin());
+        let mut turn = None;
         if is_new {
-            object = self.add_finalizer(&object).await?;
+            turn = Some((self.connection.begin_creation(self.virtual_host).await, self.ctx.foreground.begin()));
+            object = Box::pin(self.add_finalizer(&object)).await?;
         }
         // Boxed to save memory: after a start of the operator, thousands of reconciles wait for the same read of the virtual
         // host.
         let result = Box::pin(self.create(&object)).await;
         // The clean-up below is background work and may take a minute.
-        drop(foreground);
+        drop(turn);
         if result.as_ref().is_err_and(Error::is_not_found) {
             // The object was deleted while this reconcile created its broker objects. An earlier clean-up did not find them.
             Box::pin(clean_up(self.ctx, &object)).await;
@@ -457,7 +458,7 @@ impl<'a, K: TopologyController> Reconciliation<'a, K> {
     }
 
     async fn write_status(&self, object: &K, outcome: &Outcome, next: Action) -> Result<Action, Error> {
-        status::write(self.ctx, &self.ctx.last_statuses, object, self.next_status(object, outcome)).await?;
+        Box::pin(status::write(self.ctx, &self.ctx.last_statuses, object, self.next_status(object, outcome))).await?;
         Ok(next)
     }
 
