@@ -25,7 +25,7 @@ call_from() { eval_on "$1" "rabbit_misc:rpc_call('$(node_name "$2")', erlang, no
 takes_over() { [ "$(call_from "$1" "$2")" = "$3" ]; }
 
 # Nothing of these queues is published before a minute is over, unless it is asked for.
-tick_seldom() { eval_on "$1" 'application:set_env(rabbit, quorum_tick_interval, 60000).' >/dev/null; }
+tick_seldom() { eval_on "$1" 'application:set_env(rabbitmq_entente_nodes, adaptive_ticks, false), application:set_env(rabbit, quorum_tick_interval, 60000).' >/dev/null; }
 publish_to_q0() { api 0 POST exchanges/plan/amq.default/publish '{"properties": {}, "routing_key": "q0", "payload": "m", "payload_encoding": "string"}' | jq -e .routed >/dev/null; }
 stands() { api "$1" GET entente/queues | jq -e ".queues.plan | $2" >/dev/null; }
 routed() { api 0 POST exchanges/plan/amq.default/publish '{"properties": {}, "routing_key": "q1", "payload": "m", "payload_encoding": "string"}' | jq -e ".routed == $1" >/dev/null; }

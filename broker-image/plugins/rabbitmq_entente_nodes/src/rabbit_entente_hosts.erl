@@ -30,7 +30,7 @@ read(Names) ->
     Hosts = [{Name, Host} || Name <- Names, Host <- [rabbit_vhost:lookup(Name)], element(1, Host) =/= error],
     Found = [Name || {Name, _} <- Hosts],
     Queues = of_hosts(Found, fun rabbit_db_queue:get_all/0, fun rabbit_db_queue:get_all/1, fun amqqueue:get_vhost/1),
-    Exchanges = of_hosts(Found, fun rabbit_exchange:list/0, fun rabbit_exchange:list/1, fun(#exchange{name = Name}) -> Name#resource.virtual_host end),
+    Exchanges = of_hosts(Found, fun exchanges/0, fun rabbit_exchange:list/1, fun(#exchange{name = Name}) -> Name#resource.virtual_host end),
     Bindings = of_hosts(Found, fun rabbit_db_binding:get_all/0, fun rabbit_db_binding:get_all/1,
                         fun(#binding{source = Source}) -> Source#resource.virtual_host end),
     Policies = of_hosts(Found, fun rabbit_policy:list/0, fun rabbit_policy:list/1, fun(Policy) -> proplists:get_value(vhost, Policy) end),
@@ -72,6 +72,9 @@ queues(Names) ->
         Row = fun({#resource{name = Name} = Resource, _, Members}) -> {Name, [[place(Member, Nodes) || Member <- Members], maps:get(Resource, States)]} end,
         {ok, Nodes, #{Host => maps:from_list(Rows) || Host := Rows <- maps:merge(Wanted, maps:groups_from_list(HostOf, Row, Queues))}, Told}
     end.
+
+%% RabbitMQ's own list walks the whole metadata store.
+exchanges() -> ets:tab2list(rabbit_khepri_exchange).
 
 of_hosts(Names, All, One, HostOf) ->
     maps:groups_from_list(HostOf, case length(Names) =< ?FEW of

@@ -16,9 +16,11 @@
                     {enables, recovery}]}).
 
 -define(ADAPT_EVERY, 5_000).
-%% RabbitMQ's own interval, in milliseconds, and what each queue adds: all of them together tick 200 times a second at most.
+%% In milliseconds: RabbitMQ's own interval, the longest that a Broker may declare, and what each queue adds. A queue keeps its interval until its node
+%% restarts: 4,000 that came one after another tick 200 times a second together.
 -define(SHORTEST, 5_000).
--define(EACH, 5).
+-define(LONGEST, 60_000).
+-define(EACH, 20).
 
 start_link() -> gen_server:start_link({local, ?MODULE}, ?MODULE, [], []).
 
@@ -44,4 +46,4 @@ adapt() ->
     end.
 
 -spec interval(non_neg_integer()) -> pos_integer().
-interval(Queues) -> max(?SHORTEST, ?EACH * Queues).
+interval(Queues) -> min(?LONGEST, max(?SHORTEST, ?EACH * Queues)).

@@ -4,5 +4,6 @@
 
 interval_test_() ->
     [?_assertEqual(5_000, rabbit_entente_ticks:interval(0)),
-     ?_assertEqual(5_000, rabbit_entente_ticks:interval(1_000)),
-     ?_assertEqual(20_000, rabbit_entente_ticks:interval(4_000))].
+     ?_assertEqual(5_000, rabbit_entente_ticks:interval(250)),
+     ?_assertEqual(20_000, rabbit_entente_ticks:interval(1_000)),
+     ?_assertEqual(60_000, rabbit_entente_ticks:interval(10_000))].
