@@ -78,6 +78,10 @@ async fn send_one(broker: &BrokerAccess, request: &Request) -> Result<(), AdminE
     for _ in 1..TRIES {
         let Err(error) = attempt().await else { return Ok(()) };
         println!("a request is repeated: {error}");
+        // RabbitMQ gives no permissions in a virtual host whose creation has timed out.
+        if let (AdminError::Unauthorized, Request::Topology(virtual_host, _)) = (error, request) {
+            broker.admin.ensure_own_permissions(virtual_host).await?;
+        }
         tokio::time::sleep(Duration::from_millis(100)).await;
     }
     attempt().await
