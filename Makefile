@@ -101,7 +101,7 @@ bench-reaction: cluster-up images install ## from the message that crosses the t
 	@$(TIMED) "bench-reaction" bash -euc 'cargo build $(CARGO_FLAGS) --bin bench-reaction && e2e/keda/with-keda.sh target/release/bench-reaction'
 
 .PHONY: bench-scale
-bench-scale: cluster-up images install ## many namespaces, and many Queues in one: rates, rest, restart; NAMESPACES, QUEUES, CASES=namespaces; target/bench/scale.json
+bench-scale: cluster-up images install ## many namespaces, and many Queues in one: rates, rest, restart; NAMESPACES, QUEUES, CASES=namespaces,queues,overload; target/bench/scale.json
 	@$(TIMED) "bench-scale" bash -euc 'cargo build $(CARGO_FLAGS) --bin bench-scale && target/release/bench-scale'
 
 .PHONY: bench-topic
