@@ -201,7 +201,6 @@ async fn patch_status(shared: &SharedContext, kind: &'static str, namespace: &st
     };
     let api: Api<DynamicObject> = Api::namespaced_with(shared.client.clone(), namespace, &resource);
     shared.metrics.api_writes.get_or_create(&crate::metrics::KindLabel { kind }).inc();
-    let _permit = shared.throttle.acquire(namespace).await;
     match api.patch_status(name, &client::patch(), &Patch::Merge(patch)).await {
         Ok(_) => true,
         Err(error) => {

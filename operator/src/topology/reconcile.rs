@@ -221,6 +221,10 @@ impl<'a, K: TopologyController> Reconciliation<'a, K> {
         let mut turn = None;
         if is_new {
             turn = Some((self.connection.begin_creation(self.virtual_host).await, self.ctx.foreground.begin()));
+            // The turn may have taken minutes, in which a grant has ended.
+            if object.settings(self.ctx).is_err() || object.locate(self.ctx).is_err() {
+                return Ok(Action::requeue(Duration::ZERO));
+            }
             object = Box::pin(self.add_finalizer(&object)).await?;
         }
         // Boxed to save memory: after a start of the operator, thousands of reconciles wait for the same read of the virtual

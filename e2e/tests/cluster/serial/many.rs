@@ -22,7 +22,7 @@ async fn i7_at_rest_fifty_namespaces_are_asked_for_at_once_and_empty_ones_leave_
         tenants.create(0..NAMESPACES).await?;
         tenants.wait_complete().await?;
         // The last events of the broker come a moment later.
-        tokio::time::sleep(seconds(5)).await;
+        tokio::time::sleep(seconds(10)).await;
         let asked = at_rest(&tenants.cluster).await?;
         println!("{} requests within {REST} s", asked.len());
         ensure!(asked.len() <= REQUESTS, "{} requests: {:?}", asked.len(), access_log::tally(&asked));

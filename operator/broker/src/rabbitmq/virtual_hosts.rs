@@ -230,7 +230,7 @@ mod tests {
         let answer = json!({"nodes": ["a", "b"], "queues": {"shop": {"q": [1, [1, 0], 0, 0, 0, 0]}}});
         let Queues { nodes, mut queues } = serde_json::from_value(answer).unwrap();
         let state = queues.remove("shop").unwrap().remove("q").unwrap().queue_state(&nodes);
-        let online = Some(vec!["a".to_owned(), "b".to_owned()]);
-        assert_eq!(state, QueueState { leader: Some("b".to_owned()), online, counts: Some(Counts::default()) });
+        let online = Some(vec!["a".into(), "b".into()]);
+        assert_eq!(state, QueueState { leader: Some("b".into()), members: None, online, counts: Some(Counts::default()) });
     }
 }

@@ -35,6 +35,8 @@ async fn i1_a_restart_moves_leaders_and_clients_first_and_another_operator_goes_
     world.annotate(RESTART_ANNOTATION, "monday");
     world.reconcile().await;
     world.set_observed_revision("new");
+    // The state of the members follows from two answers.
+    world.reconcile().await;
     world.reconcile_later().await;
     let work = world.broker().status.unwrap().work.unwrap();
     assert_eq!(work.node.as_deref(), Some("main-broker-2"));
