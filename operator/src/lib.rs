@@ -44,5 +44,6 @@ pub mod run;
 pub mod server;
 pub mod settings;
 pub mod telemetry;
+mod timer;
 pub mod topology;
 pub mod traffic_metrics;

@@ -9,11 +9,11 @@ use entente_core::broker_selection::Unresolved;
 use entente_core::client::secret::OptIn;
 use entente_crds::{Broker, Client, Queue, Subscription};
 use kube::ResourceExt;
-use kube::runtime::controller::Action;
 use kube::runtime::reflector::Store;
 
 use super::delete;
 use super::reconcile::{Error, reconcile};
+use crate::controller::action::Action;
 use crate::controller::context::SharedContext;
 use crate::controller::reconciler::Reconciler;
 use crate::controller::status::LastStatuses;

@@ -18,11 +18,11 @@ use entente_crds::condition::reasons;
 use entente_crds::{Broker, Client};
 use jiff::Timestamp;
 use kube::ResourceExt;
-use kube::runtime::controller::Action;
 use kube::runtime::events::EventType;
 
 use super::context::ClientContext;
 use super::reconcile::Error;
+use crate::controller::action::Action;
 use crate::controller::{events, finalizer, status};
 use crate::rabbitmq::{BrokerError, ConnectionPool, NoConnection};
 use crate::topology::delete::lacks_credentials;

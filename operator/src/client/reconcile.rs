@@ -25,7 +25,6 @@ use entente_core::topology::virtual_host::{limits, virtual_host};
 use entente_crds::{Broker, Client};
 use jiff::Timestamp;
 use kube::ResourceExt;
-use kube::runtime::controller::Action;
 use kube::runtime::events::EventType;
 
 use super::context::ClientContext;
@@ -33,6 +32,7 @@ use super::delete;
 use super::delete::delete_users;
 use super::references::Referenced;
 use super::report::{Stop, write_status};
+use crate::controller::action::Action;
 use crate::controller::missed_finalizer::clean_up;
 use crate::controller::reconciler::Retryable;
 use crate::controller::{events, finalizer};

@@ -9,11 +9,11 @@ use entente_crds::Client;
 use entente_crds::condition::reasons;
 use jiff::Timestamp;
 use kube::ResourceExt;
-use kube::runtime::controller::Action;
 
 use super::context::ClientContext;
 use super::reconcile::{Error, Reconciliation, WAIT};
 use super::revoke_permissions::revoke;
+use crate::controller::action::Action;
 use crate::controller::{contract_notices, finalizer, status};
 use crate::rabbitmq::BrokerError;
 use crate::topology::locate::Location;

@@ -4,7 +4,6 @@ use std::sync::Arc;
 use std::time::Duration;
 
 use entente_crds::{Client, ServiceContract, Subscription};
-use kube::runtime::controller::Action;
 use kube::runtime::reflector::Store;
 
 use super::checks::Checks;
@@ -12,6 +11,7 @@ use super::clock_jumps::ClockJumps;
 use super::comparison::Comparisons;
 use super::probes::Probes;
 use super::{delete, reconcile};
+use crate::controller::action::Action;
 use crate::controller::context::SharedContext;
 use crate::controller::reconciler::Reconciler;
 use crate::topology::Context;

@@ -7,9 +7,9 @@ use entente_crds::ServiceContract;
 use entente_crds::condition::reasons;
 use jiff::Timestamp;
 use kube::ResourceExt;
-use kube::runtime::controller::Action;
 
 use super::{ContractContext, assurances, checks, dependents, events_and_metrics};
+use crate::controller::action::Action;
 use crate::controller::{finalizer, status};
 use crate::topology;
 use crate::topology::reconcile::Error;

@@ -12,9 +12,9 @@ use entente_crds::ServiceContract;
 use entente_crds::condition::types;
 use jiff::SignedDuration;
 use kube::ResourceExt;
-use kube::runtime::controller::Action;
 
 use super::{ContractContext, assurances, checks, delete, events_and_metrics, refused_clients, usage};
+use crate::controller::action::Action;
 use crate::controller::status;
 use crate::topology::reconcile::{self as topology, Error};
 use crate::topology::requeue_intervals::OUTAGE_REQUEUE;

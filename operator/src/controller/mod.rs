@@ -1,5 +1,6 @@
 //! The parts that every controller uses: the shared context, the reconcile loop, status, finalizer and Events.
 
+pub mod action;
 pub mod context;
 pub mod contract_notices;
 pub mod events;
@@ -9,3 +10,4 @@ pub mod reconciler;
 pub mod shutdown;
 pub mod status;
 pub mod triggers;
+mod work_queue;

@@ -1,22 +1,25 @@
 //! The reconcile loop that the controllers of all kinds share: watches the objects of one kind and reconciles them.
 
+use std::panic::resume_unwind;
+use std::pin::pin;
 use std::sync::Arc;
-use std::time::{Duration, Instant};
+use std::time::Duration;
 
 use entente_core::resource::StatusResource;
-use futures::future::ready;
-use futures::stream::{once, pending};
+use futures::stream::{self, select};
 use futures::{Stream, StreamExt};
 use kube::Resource;
-use kube::runtime::Controller;
-use kube::runtime::controller::{Action, Config};
-use kube::runtime::reflector::{ObjectRef, Store};
+use kube::runtime::reflector::ObjectRef;
+use tokio::task::{JoinError, JoinSet};
+use tokio::time::Instant;
 
-use crate::controller::context::SharedContext;
-use crate::controller::missed_finalizer::clean_up_after_missed_finalizers;
-use crate::k8s::throttle::KeyedLimit;
+use super::action::Action;
+use super::context::SharedContext;
+use super::missed_finalizer::clean_up_after_missed_finalizers;
+use super::work_queue::{Key, WorkQueue};
 use crate::k8s::watch::Watched;
 use crate::metrics::{KindLabel, ReconcileLabels};
+use crate::timer::sleep_until_due;
 
 /// The wait after a write conflict. Short, as mostly another writer was just faster.
 const CONFLICT_RETRY: Duration = Duration::from_millis(250);
@@ -64,57 +67,69 @@ pub trait Reconciler: Send + Sync + 'static {
 pub async fn run<R: Reconciler>(
     reconciler: Arc<R>,
     watched: Watched<R::Object>,
-    requeue: impl Stream<Item = ObjectRef<R::Object>> + Send + 'static,
-    requeue_all: impl Stream<Item = ()> + Send + 'static,
-    shutdown: impl Future<Output = ()> + Send + Sync + 'static,
+    requeue: impl Stream<Item = ObjectRef<R::Object>>,
+    requeue_all: impl Stream<Item = ()>,
+    shutdown: impl Future<Output = ()>,
 ) {
-    let objects = watched.objects.clone();
+    let objects = &watched.objects;
     tokio::spawn(clean_up_after_missed_finalizers(Arc::clone(&reconciler), objects.clone(), watched.deletions()));
-    // The limit is for each namespace. With kube's limit for all, the thousand objects of one namespace would delay the single
-    // object of another namespace (invariant I7).
-    let limit = KeyedLimit::default();
-    Controller::for_stream(pending(), objects.clone())
-        .with_config(Config::default().concurrency(0))
-        .reconcile_on(watched.updates())
-        .reconcile_on(requeue)
-        .reconcile_all_on(once(ready(())).chain(requeue_all))
-        .graceful_shutdown_on(shutdown)
-        .run(|object, reconciler| limited_reconcile(object, objects.clone(), limit.clone(), reconciler), retry, reconciler)
-        .for_each(|result| async move {
-            // Also reports objects that were deleted before their reconcile began, which is no problem.
-            if let Err(error) = result {
-                tracing::debug!(%error, kind = R::Object::KIND, "a reconcile did not succeed");
+    let all = stream::iter([()]).chain(requeue_all).flat_map(|()| stream::iter(objects.state()));
+    let all = all.map(|object| ObjectRef::from_obj(object.as_ref()));
+    let mut changed = pin!(select(select(watched.updates(), requeue), all));
+    let mut shutdown = pin!(shutdown);
+    let (mut queue, mut in_progress) = (WorkQueue::new(AT_ONCE_IN_NAMESPACE), JoinSet::new());
+    loop {
+        while let Some(key) = queue.take(Instant::now()) {
+            match objects.get(&ObjectRef::new(&key.name).within(&key.namespace)) {
+                Some(object) => {
+                    let reconciler = Arc::clone(&reconciler);
+                    in_progress.spawn(async move { (key, measured_reconcile(object, reconciler).await) });
+                }
+                None => queue.finish(&key, None),
             }
-        })
-        .await;
+        }
+        tokio::select! {
+            () = &mut shutdown => break,
+            Some(ObjectRef { namespace, name, .. }) = changed.next() => {
+                queue.add(Key { namespace: namespace.unwrap_or_default().into(), name: name.into() });
+            }
+            Some(ended) = in_progress.join_next() => {
+                let Some((key, action)) = unless_cancelled(ended) else { break };
+                queue.finish(&key, action.requeue_after.and_then(|after| Instant::now().checked_add(after)));
+            }
+            () = sleep_until_due(queue.next_due()) => {}
+        }
+    }
+    while let Some(ended) = in_progress.join_next().await {
+        unless_cancelled(ended);
+    }
 }
 
-/// Waits for the object's turn, and reconciles the object as it is by then.
-async fn limited_reconcile<R: Reconciler>(
-    object: Arc<R::Object>,
-    objects: Store<R::Object>,
-    limit: KeyedLimit<AT_ONCE_IN_NAMESPACE>,
-    reconciler: Arc<R>,
-) -> Result<Action, R::Error> {
-    let _permit = limit.acquire(object.meta().namespace.as_deref().unwrap_or_default()).await;
-    let Some(latest) = objects.get(&ObjectRef::from_obj(object.as_ref())) else { return Ok(Action::await_change()) };
-    Box::pin(measured_reconcile(latest, reconciler)).await
+/// Returns the result of a task; `None` if the runtime shuts down. A panic ends the controller, and so the operator.
+fn unless_cancelled<T>(ended: Result<T, JoinError>) -> Option<T> {
+    match ended.map_err(JoinError::try_into_panic) {
+        Ok(result) => Some(result),
+        Err(Ok(panic)) => resume_unwind(panic),
+        Err(Err(_)) => None,
+    }
 }
 
 #[tracing::instrument(name = "reconcile", skip_all, fields(kind = R::Object::KIND, namespace = object.meta().namespace, name = object.meta().name))]
-async fn measured_reconcile<R: Reconciler>(object: Arc<R::Object>, reconciler: Arc<R>) -> Result<Action, R::Error> {
+async fn measured_reconcile<R: Reconciler>(object: Arc<R::Object>, reconciler: Arc<R>) -> Action {
     let begin = Instant::now();
     let result = Box::pin(reconciler.reconcile(&object)).await;
     let (metrics, kind) = (&reconciler.shared().metrics, R::Object::KIND);
     metrics.reconcile_seconds.get_or_create(&KindLabel { kind }).observe(begin.elapsed().as_secs_f64());
     let outcome = if result.is_ok() { "ok" } else { "error" };
     metrics.reconciles.get_or_create(&ReconcileLabels { kind, outcome }).inc();
-    result
+    result.unwrap_or_else(|error| retry(&error))
 }
 
-fn retry<R: Reconciler>(_: Arc<R::Object>, error: &R::Error, _: Arc<R>) -> Action {
-    if !error.is_conflict() {
-        tracing::warn!(%error, "a reconcile failed and will be repeated");
+fn retry(error: &impl Retryable) -> Action {
+    if error.is_conflict() {
+        tracing::debug!(%error, "the object was changed during its reconcile, which will be repeated");
+        return Action::requeue(CONFLICT_RETRY);
     }
-    Action::requeue(if error.is_conflict() { CONFLICT_RETRY } else { 8 * CONFLICT_RETRY })
+    tracing::warn!(%error, "a reconcile failed and will be repeated");
+    Action::requeue(8 * CONFLICT_RETRY)
 }

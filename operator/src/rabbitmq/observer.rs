@@ -11,7 +11,7 @@ use entente_core::topology::owner::Owner;
 use futures::future::join_all;
 use jiff::Timestamp;
 use tokio::sync::mpsc;
-use tokio::time::{Instant, Interval, MissedTickBehavior, interval, sleep_until};
+use tokio::time::{Instant, Interval, MissedTickBehavior, interval};
 
 use super::access::Access;
 use super::connection::BrokerConnection;
@@ -29,6 +29,7 @@ use super::version_refusals::VersionRefusals;
 use super::virtual_host::VirtualHostCache;
 use crate::foreground::Foreground;
 use crate::metrics::Metrics;
+use crate::timer::sleep_until_due;
 
 /// The task that observes one Broker.
 #[derive(Debug)]
@@ -87,11 +88,11 @@ impl Observer {
                 // An event of the broker arrives, or the connection for events is open again.
                 Some(message) = messages.recv() => self.receive(message, &mut pending).await,
                 // Events have named virtual hosts: the observer reads these.
-                () = wait_until(pending.virtual_hosts.due()) => self.read_changed(&mut pending.virtual_hosts).await,
+                () = sleep_until_due(pending.virtual_hosts.due()) => self.read_changed(&mut pending.virtual_hosts).await,
                 // Events have named users: the observer reads all users.
-                () = wait_until(pending.users.due()) => self.read_changed_users(&mut pending.users).await,
+                () = sleep_until_due(pending.users.due()) => self.read_changed_users(&mut pending.users).await,
                 // Events have reported refused access: the contracts count this.
-                () = wait_until(pending.refusals.due()) => {
+                () = sleep_until_due(pending.refusals.due()) => {
                     pending.refusals.done(COUNT_REFUSALS_EVERY);
                     self.requeue_refused_contracts();
                 }
@@ -304,14 +305,6 @@ fn ticks(period: Duration) -> Interval {
     let mut ticks = interval(period);
     ticks.set_missed_tick_behavior(MissedTickBehavior::Delay);
     ticks
-}
-
-/// Waits until `due`, or for ever if nothing is due.
-async fn wait_until(due: Option<Instant>) {
-    match due {
-        Some(due) => sleep_until(due).await,
-        None => std::future::pending().await,
-    }
 }
 
 /// Returns how long to pause after a read that began at `begin`, so that reads take no more than their [`SHARE`] of the time.

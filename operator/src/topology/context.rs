@@ -3,11 +3,10 @@
 use std::ops::Deref;
 use std::sync::Arc;
 
-use kube::runtime::controller::Action;
-
 use super::delete;
 use super::locate::TopologyController;
 use super::reconcile::{Error, reconcile};
+use crate::controller::action::Action;
 use crate::controller::context::SharedContext;
 use crate::controller::reconciler::Reconciler;
 use crate::controller::status::LastStatuses;

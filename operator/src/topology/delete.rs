@@ -26,7 +26,6 @@ use entente_crds::Broker;
 use entente_crds::condition::reasons;
 use jiff::Timestamp;
 use kube::ResourceExt;
-use kube::runtime::controller::Action;
 use kube::runtime::events::EventType;
 use serde_json::json;
 
@@ -35,6 +34,7 @@ use super::fresh_counts;
 use super::locate::{Location, TopologyController};
 use super::reconcile::{Error, revoke_access};
 use super::requeue_intervals::OUTAGE_REQUEUE;
+use crate::controller::action::Action;
 use crate::controller::{events, finalizer, status};
 use crate::rabbitmq::virtual_host::VirtualHostCache;
 use crate::rabbitmq::{BrokerConnection, BrokerError, NoConnection};

@@ -19,7 +19,6 @@ use entente_core::topology::virtual_host::{limits, owner_tag, virtual_host};
 use entente_crds::Broker;
 use entente_crds::condition::{reasons, types};
 use jiff::Timestamp;
-use kube::runtime::controller::Action;
 use tokio::sync::MutexGuard;
 
 use super::context::Context;
@@ -27,6 +26,7 @@ use super::locate::{Location, TopologyController};
 use super::partition_growth::{Added, add_partitions};
 use super::requeue_intervals::{HOLD_BACK, MAX_HOLD_BACK, OUTAGE_REQUEUE, REPLAY_PROGRESS, RESYNC, WAIT};
 use super::{delete, fresh_counts, partition_growth};
+use crate::controller::action::Action;
 use crate::controller::missed_finalizer::clean_up;
 use crate::controller::reconciler::Retryable;
 use crate::controller::{finalizer, status};
