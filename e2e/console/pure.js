@@ -1,9 +1,9 @@
 // What the page decides without a browser: states, connections, places in the graph.
 
 import assert from 'node:assert/strict';
-import { connect, pick } from '../page/graph.js';
+import { connect, pick } from '../page/topology-graph.js';
 import { worstFirst } from '../page/health.js';
-import { place } from '../page/layers.js';
+import { place } from '../page/topology-layout.js';
 import { backlog, manyQueues, object, shop } from './objects.js';
 
 /** @import { Item } from '../page/types.d.ts' */

@@ -21,7 +21,7 @@
 //! | [`server`] | The servers: health and metrics, documents, the admission webhook, the external scaler for KEDA |
 //! | [`relay`] | Relays connections to a Broker, for `kubectl entente` in other namespaces |
 //! | [`foreground`] | Holds background work back while users wait |
-//! | [`certificates`], [`random_text`] | Certificates and random texts for Secrets |
+//! | [`certificates`], [`random_password`] | Certificates and passwords for Secrets |
 //! | [`metrics`], [`resource_metrics`], [`traffic_metrics`], [`telemetry`] | Prometheus metrics; logs and traces |
 
 pub mod autoscaler;
@@ -37,7 +37,7 @@ pub mod manager;
 pub mod metrics;
 pub mod orphans;
 pub mod rabbitmq;
-pub mod random_text;
+pub mod random_password;
 pub mod relay;
 pub mod resource_metrics;
 pub mod run;

@@ -43,7 +43,7 @@ mod tests {
     use std::collections::BTreeMap;
 
     use super::*;
-    use crate::client::password::PasswordHash;
+    use crate::client::password_hash::PasswordHash;
     use crate::orphans::orphan_tag;
 
     #[test]

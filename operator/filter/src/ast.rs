@@ -4,8 +4,8 @@ use std::fmt;
 
 use num_bigint::BigInt;
 
+use super::identifiers::Identifier;
 use super::like::Pattern;
-use super::names::Identifier;
 
 /// A parsed filter.
 ///

@@ -1,7 +1,7 @@
 //! Hints for common mistakes. Most of these mistakes are habits from other languages.
 
 use super::error::Fault;
-use super::names::{Field, keyword};
+use super::identifiers::{Field, keyword};
 use super::token::{Kind, Token};
 
 /// Returns a hint for a character that does not begin a token.

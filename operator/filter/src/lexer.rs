@@ -4,7 +4,7 @@ use num_bigint::BigInt;
 
 use super::error::Fault;
 use super::hints;
-use super::names::{Field, Identifier, is_control, is_reserved};
+use super::identifiers::{Field, Identifier, is_control, is_reserved};
 use super::token::{Kind, Token};
 
 /// Returns all tokens of a text.

@@ -11,7 +11,7 @@
 use std::fmt;
 
 use super::ast::string_literal;
-use super::names::is_control;
+use super::identifiers::is_control;
 
 /// A pattern of LIKE.
 #[derive(Debug, Clone, PartialEq, Eq)]

@@ -4,7 +4,7 @@ use std::collections::BTreeMap;
 
 use serde::Deserialize;
 
-use super::names::{Field, Identifier};
+use super::identifiers::{Field, Identifier};
 use super::value::{Operand, Value};
 
 /// Priority of messages whose sender does not set one.

@@ -5,8 +5,8 @@
 
 use super::ast::{Comparison, Expression, Node, Operator, Precedence};
 use super::error::{Fault, FilterError};
+use super::identifiers::Identifier;
 use super::like::{Invalid, Pattern};
-use super::names::Identifier;
 use super::token::{Kind, Token};
 use super::{MAX_CHARACTERS, MAX_TOKENS, hints, lexer};
 

@@ -6,7 +6,7 @@ use serde_json::Value;
 use thiserror::Error;
 
 use super::ast::string_literal;
-use super::names::{Field, Identifier, is_control};
+use super::identifiers::{Field, Identifier, is_control};
 use super::{FilterError, parse};
 
 /// The reason why a map cannot be converted into a filter.

@@ -4,7 +4,7 @@ use std::fmt;
 
 use num_bigint::BigInt;
 
-use super::names::Identifier;
+use super::identifiers::Identifier;
 
 /// A token and its position.
 #[derive(Debug, Clone, PartialEq)]

@@ -1,7 +1,7 @@
 // The Queues and Subscriptions whose consumers are scaled: how many there are, and why not more or fewer.
 
 import { h } from './vendor/preact.mjs';
-import { objective } from './decisions.js';
+import { objective } from './autoscaling-decisions.js';
 import { count, exact, relative } from './format.js';
 import { More, ObjectLink, Place } from './parts.js';
 import { keyOf } from './store.js';

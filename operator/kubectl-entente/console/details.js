@@ -2,9 +2,9 @@
 
 import { h } from './vendor/preact.mjs';
 import { Chart } from './chart.js';
-import { Decisions } from './decisions.js';
+import { Decisions } from './autoscaling-decisions.js';
 import { count, exact, relative } from './format.js';
-import { connect } from './graph.js';
+import { connect } from './topology-graph.js';
 import { backlog, levelOf } from './health.js';
 import { KINDS, State } from './parts.js';
 import { to } from './route.js';
@@ -196,7 +196,7 @@ function Connections({ store, route }) {
   );
 }
 
-/** @type {Record<import('./graph.js').How, string>} */
+/** @type {Record<import('./topology-graph.js').How, string>} */
 const OUT = {
   sends: 'sends to',
   subscribes: 'is subscribed to by',
@@ -206,7 +206,7 @@ const OUT = {
   scales: 'scales',
 };
 
-/** @type {Record<import('./graph.js').How, string>} */
+/** @type {Record<import('./topology-graph.js').How, string>} */
 const IN = {
   sends: 'gets messages of',
   subscribes: 'subscribes to',

@@ -1,15 +1,15 @@
 // Who sends to whom: connected objects from left to right, the most urgent first.
 
 import { h } from './vendor/preact.mjs';
-import { MEANINGS, Drawing, NodeLink } from './drawing.js';
+import { MEANINGS, Drawing, NodeLink } from './topology-drawing.js';
 import { count, counted } from './format.js';
-import { connect, neighboursOf, pick } from './graph.js';
+import { connect, neighboursOf, pick } from './topology-graph.js';
 import { LEVELS, WORDS, levelOf, worstFirst } from './health.js';
 import { to } from './route.js';
 import { keyOf } from './store.js';
 
 /** @import { Item } from './types.d.ts' */
-/** @import { Edge, Graph, Node } from './graph.js' */
+/** @import { Edge, Graph, Node } from './topology-graph.js' */
 /** @import { Route } from './route.js' */
 /** @import { ViewProps } from './shell.js' */
 

@@ -6,7 +6,7 @@
 
 mod access;
 pub mod arguments;
-mod changes;
+mod audit_event;
 mod cluster;
 mod comparison_text;
 mod complete;

@@ -7,7 +7,7 @@ use serde_json::json;
 
 use crate::Outcome;
 use crate::access::{Access, AccessArguments};
-use crate::changes::Author;
+use crate::audit_event::Author;
 use crate::cluster::ClusterArguments;
 use crate::messages::look::Look;
 use crate::output::print;

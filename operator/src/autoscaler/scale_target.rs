@@ -6,7 +6,7 @@ use std::ops::Range;
 use std::time::{Duration, Instant};
 
 use entente_core::autoscaler::pod_deletion_cost::{COST, Candidate};
-use entente_core::autoscaler::{Target, zero};
+use entente_core::autoscaler::{Target, paused_by_zero};
 use entente_core::broker::observed;
 use entente_crds::scaling::TargetRef;
 use k8s_openapi::api::autoscaling::v1::Scale;
@@ -200,7 +200,7 @@ impl ScaleTarget {
         let declared = match tokio::time::timeout(TIMEOUT, api.patch_scale(name, &params, &Patch::Apply(one_replica))).await {
             Ok(Err(kube::Error::Api(status))) if status.code == 409 => {
                 let causes = status.details.iter().flat_map(|details| &details.causes);
-                zero::is_declared(causes.map(|cause| cause.message.as_str()))
+                paused_by_zero::is_declared(causes.map(|cause| cause.message.as_str()))
             }
             // No manager owns the field.
             Ok(Ok(_)) => false,

@@ -1,7 +1,7 @@
 //! Publishes the Events of a Broker: one for each change that its users should notice.
 
-use entente_core::broker::events::Transition;
 use entente_core::broker::serving::Change;
+use entente_core::broker::transition::Transition;
 use entente_crds::Broker;
 use entente_crds::broker::Failover;
 use k8s_openapi::api::core::v1::ObjectReference;

@@ -1,7 +1,7 @@
 //! Enables the feature flags of a new RabbitMQ release when they are due, see [`entente_core::broker::feature_flags`].
 
-use entente_core::broker::events::Transition;
 use entente_core::broker::feature_flags::{FEATURE_FLAGS_ENABLED, State, Wait, settled_since, wait};
+use entente_core::broker::transition::Transition;
 
 use super::context::Scope;
 use super::events;

@@ -12,6 +12,7 @@ pub mod node_health;
 pub mod observe;
 pub mod outcome;
 mod owned_secret;
+pub mod patch_volume_claims;
 pub mod reconcile;
 mod requeue_intervals;
 pub mod resources;
@@ -19,7 +20,6 @@ pub mod secrets;
 pub mod served_namespaces;
 pub mod status;
 mod tls_secret;
-pub mod volumes;
 
 pub use context::{BrokerContext, BrokerSettings};
 pub use controller::run;

@@ -12,7 +12,7 @@ use kube::api::{Api, ListParams};
 
 use super::context::Scope;
 use super::outcome::Error;
-use super::volumes::volume_claims;
+use super::patch_volume_claims::volume_claims;
 
 /// Time limit of a probe. A broker that takes longer is not healthy.
 pub const PROBE_TIMEOUT: Duration = Duration::from_secs(5);

@@ -7,7 +7,7 @@ use entente_crds::condition::reasons;
 
 use crate::certificates::CertificateError;
 use crate::k8s::apply::ApplyError;
-use crate::random_text::NoRandomness;
+use crate::random_password::NoRandomness;
 
 /// The result of a reconcile that did not fail.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]

@@ -15,7 +15,7 @@ use jiff::Timestamp;
 
 use super::context::{BrokerContext, Scope};
 use super::outcome::{Error, Outcome};
-use super::{external, feature_flags, maintenance, observe, resources, status, volumes};
+use super::{external, feature_flags, maintenance, observe, patch_volume_claims, resources, status};
 
 pub async fn reconcile(broker: &Broker, ctx: &BrokerContext) -> Result<Outcome, Error> {
     // On the heap: otherwise the future of every caller would have room for all the objects.
@@ -62,7 +62,7 @@ async fn reconcile_in_steps(broker: &Broker, ctx: &BrokerContext) -> Result<Outc
     let mut flags = State::Unknown;
     if not_ready.is_none() {
         work = maintenance::maintain(scope, &nodes).await?;
-        missing.storage = volumes::grow(scope).await?;
+        missing.storage = patch_volume_claims::grow(scope).await?;
         flags = feature_flags::reconcile(scope, &nodes).await;
     }
 

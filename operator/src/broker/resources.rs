@@ -9,8 +9,8 @@ use k8s_openapi::api::core::v1::Service;
 
 use super::context::Scope;
 use super::outcome::{Error, Stop};
+use super::patch_volume_claims::volume_claims;
 use super::secrets::{self, Secrets};
-use super::volumes::volume_claims;
 use crate::k8s::apply::{apply, delete_owned, read_owned};
 
 /// Creates and changes the objects of a Broker.

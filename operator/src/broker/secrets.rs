@@ -11,7 +11,7 @@ use super::outcome::Stop;
 use super::owned_secret::{overwrite, read};
 use super::tls_secret;
 use crate::k8s::apply;
-use crate::random_text::random_text;
+use crate::random_password::random_password;
 
 /// What the Secrets of a Broker say about it.
 #[derive(Debug)]
@@ -35,7 +35,7 @@ pub async fn ensure(
 ) -> Result<Secrets, Stop> {
     let admin = ensure_admin(client, identity).await?;
     if read(client, identity, &names::cookie_secret(identity.name)).await?.is_none() {
-        apply::create(client, identity, &secrets::cookie(identity, &random_text()?)).await?;
+        apply::create(client, identity, &secrets::cookie(identity, &random_password()?)).await?;
     }
     let certificate_expiry = tls_secret::ensure(client, broker, identity, cluster_domain, now).await?;
     Ok(Secrets { admin_uid: admin.uid().unwrap_or_default(), certificate_expiry })
@@ -44,12 +44,12 @@ pub async fn ensure(
 async fn ensure_admin(client: &Client, identity: Identity<'_>) -> Result<Secret, Stop> {
     let name = names::admin_secret(identity.name);
     let Some(stored) = read(client, identity, &name).await? else {
-        return Ok(apply::create(client, identity, &secrets::admin(identity, &random_text()?)).await?);
+        return Ok(apply::create(client, identity, &secrets::admin(identity, &random_password()?)).await?);
     };
     // A user may have removed or changed the password: the configuration lines in the same Secret, which RabbitMQ reads, must match it.
     let password = match secrets::text(&stored, names::PASSWORD_KEY) {
         Some(password) => password,
-        None => random_text()?,
+        None => random_password()?,
     };
     let desired = secrets::admin(identity, &password);
     if desired.data == stored.data {

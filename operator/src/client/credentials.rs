@@ -7,7 +7,7 @@ use std::time::Duration;
 
 use entente_core::client::access::Summary;
 use entente_core::client::diff::ActiveUser;
-use entente_core::client::password::{Password, PasswordHash};
+use entente_core::client::password_hash::{Password, PasswordHash};
 use entente_core::client::rotation::{RotationInput, Step, ValidUsers, decide, request};
 use entente_core::client::secret::{Record, forbidden_secret, foreign_secret, record, secret};
 use entente_core::resource::Outcome;
@@ -22,7 +22,7 @@ use kube::ResourceExt;
 use super::reconcile::{Error, Reconciliation, WAIT};
 use super::report::Stop;
 use super::secrets::{self, Stored};
-use crate::random_text::random_text;
+use crate::random_password::random_password;
 
 /// Requeue after this time where another owner has a Secret of that name. Mostly the owner is a Client that was just deleted, and
 /// the Secret is deleted soon.
@@ -131,7 +131,7 @@ impl Reconciliation<'_> {
         username: String,
         previous: Option<String>,
     ) -> Result<Record, Stop> {
-        let password = Password::new(random_text()?);
+        let password = Password::new(random_password()?);
         let hash = PasswordHash::of(&username, &password);
         let mut desired = self.no_users(summary);
         desired.active_users.push(ActiveUser { user: username.clone(), password_hash: Some(hash) });

@@ -56,7 +56,7 @@ pub enum Error {
     #[error("a request to the API server failed: {0}")]
     Api(#[from] kube::Error),
     #[error(transparent)]
-    NoRandomness(#[from] crate::random_text::NoRandomness),
+    NoRandomness(#[from] crate::random_password::NoRandomness),
 }
 
 impl Retryable for Error {

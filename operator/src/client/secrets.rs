@@ -100,7 +100,7 @@ pub async fn delete(shared: &SharedContext, stored: &Secret) -> Result<(), kube:
 #[cfg(test)]
 mod tests {
     use entente_core::client::connection_keys::Endpoint;
-    use entente_core::client::password::Password;
+    use entente_core::client::password_hash::Password;
     use entente_core::client::secret::{Record, secret};
 
     use super::*;

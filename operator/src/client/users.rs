@@ -5,7 +5,7 @@ use std::collections::BTreeSet;
 use entente_broker::admin::AdminError;
 use entente_core::client::access::Summary;
 use entente_core::client::diff::{ActiveUser, Desired, ForeignUser, diff};
-use entente_core::client::password::PasswordHash;
+use entente_core::client::password_hash::PasswordHash;
 use entente_core::client::rotation::ValidUsers;
 use entente_core::client::secret::Record;
 use entente_core::client::status::conflict;

@@ -46,7 +46,7 @@ async fn forget(contract: &ServiceContract, ctx: &ContractContext) {
     let uid = contract.uid().unwrap_or_default();
     ctx.comparisons.forget(&uid);
     ctx.clock_jumps.forget(&uid);
-    ctx.topology.connections.version_refusals.take(contract);
+    ctx.topology.connections.contract_refusals.take(contract);
     events_and_metrics::remove_metrics(&ctx.topology, contract);
     assurances::forget(ctx, contract).await;
     checks::forget(ctx, contract).await;

@@ -22,7 +22,7 @@ pub fn count(
     ctx: &ContractContext,
     versions: &mut [VersionStatus],
 ) -> (Vec<RefusalEvent>, Vec<RefusedAttempt>) {
-    let refusals = ctx.topology.connections.version_refusals.take(contract);
+    let refusals = ctx.topology.connections.contract_refusals.take(contract);
     if refusals.is_empty() {
         return (Vec::new(), refusals);
     }
@@ -33,7 +33,7 @@ pub fn count(
 /// Puts back refusals that were counted but not stored.
 pub fn put_back(contract: &ServiceContract, ctx: &ContractContext, counted: &[RefusedAttempt]) {
     for refusal in counted {
-        ctx.topology.connections.version_refusals.add(contract, refusal);
+        ctx.topology.connections.contract_refusals.add(contract, refusal);
     }
 }
 

@@ -91,7 +91,7 @@ mod tests {
     use super::*;
 
     fn event(user: &str, kind: &str, permission: &str, name: &str) -> BrokerEvent {
-        crate::rabbitmq::version_refusals::tests::event(user, kind, permission, name, "1")
+        crate::rabbitmq::contract_refusals::tests::event(user, kind, permission, name, "1")
     }
 
     fn at(second: i64) -> Timestamp {

@@ -19,6 +19,7 @@ pub mod adoption;
 pub mod batched_reads;
 pub mod client_features;
 pub mod connection;
+pub mod contract_refusals;
 pub mod debounce;
 pub mod event_batches;
 pub mod events;
@@ -36,7 +37,6 @@ pub mod requeue;
 mod resync;
 pub mod stale_counts;
 pub mod users;
-pub mod version_refusals;
 pub mod virtual_host;
 pub mod writes;
 

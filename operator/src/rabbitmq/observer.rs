@@ -15,6 +15,7 @@ use tokio::time::{Instant, Interval, MissedTickBehavior, interval};
 
 use super::access::Access;
 use super::connection::BrokerConnection;
+use super::contract_refusals::ContractRefusals;
 use super::debounce::Debounce;
 use super::event_batches::{Batch, EventBatches};
 use super::events::{self, EventMessage};
@@ -25,7 +26,6 @@ use super::poll_intervals::{
 use super::pool::ObserverSettings;
 use super::requeue::Requeuer;
 use super::resync::Resync;
-use super::version_refusals::VersionRefusals;
 use super::virtual_host::VirtualHostCache;
 use crate::foreground::Foreground;
 use crate::metrics::Metrics;
@@ -44,7 +44,7 @@ pub struct Observer {
     pub metrics: Metrics,
     pub requeuer: Requeuer,
     /// Refused access to versions of contracts, for the `ServiceContract`s.
-    pub version_refusals: Arc<VersionRefusals>,
+    pub contract_refusals: Arc<ContractRefusals>,
 }
 
 /// Work that events have caused and that is not done yet.
@@ -125,7 +125,7 @@ impl Observer {
             if let Some((namespace, client)) = self.connection.access_refusals.record(&event, Timestamp::now()) {
                 self.requeuer.requeue_client(&namespace, &client);
             }
-            if self.version_refusals.record(&event, Timestamp::now()) {
+            if self.contract_refusals.record(&event, Timestamp::now()) {
                 pending.refusals.request(COUNT_REFUSALS_AFTER);
             }
         } else if events::concerns_users(&event) {
@@ -201,7 +201,7 @@ impl Observer {
 
     /// Requeues the `ServiceContract`s, which count refused access when they are reconciled.
     fn requeue_refused_contracts(&self) {
-        for (namespace, name) in self.version_refusals.contracts() {
+        for (namespace, name) in self.contract_refusals.contracts() {
             self.requeuer.requeue(&namespace, &Owner::Contract(name));
         }
     }
@@ -342,7 +342,7 @@ mod tests {
             foreground: Foreground::default(),
             metrics: Metrics::default(),
             requeuer,
-            version_refusals: Arc::new(VersionRefusals::new(reflector::store().0)),
+            contract_refusals: Arc::new(ContractRefusals::new(reflector::store().0)),
         };
         (broker, observer, streams)
     }

@@ -18,10 +18,10 @@ use tokio::task::JoinSet;
 
 use super::access::{self, Access, NoConnection};
 use super::connection::BrokerConnection;
+use super::contract_refusals::ContractRefusals;
 use super::observer::Observer;
 use super::queue_names::QueueNames;
 use super::requeue::{RequeueStreams, Requeuer};
-use super::version_refusals::VersionRefusals;
 use crate::foreground::Foreground;
 use crate::k8s::throttle::KeyedLimit;
 use crate::metrics::Metrics;
@@ -54,7 +54,7 @@ pub struct ConnectionPool {
     metrics: Metrics,
     requeuer: Requeuer,
     /// Refused access to versions of contracts at all brokers, for the `ServiceContract`s.
-    pub version_refusals: Arc<VersionRefusals>,
+    pub contract_refusals: Arc<ContractRefusals>,
     by_uid: Mutex<HashMap<String, Slot>>,
     attempts: KeyedLimit<ATTEMPTS_AT_ONCE>,
 }
@@ -91,7 +91,7 @@ impl ConnectionPool {
             foreground,
             metrics,
             requeuer,
-            version_refusals: Arc::new(VersionRefusals::new(contracts)),
+            contract_refusals: Arc::new(ContractRefusals::new(contracts)),
             by_uid: Mutex::default(),
             attempts: KeyedLimit::default(),
         };
@@ -143,7 +143,7 @@ impl ConnectionPool {
                 foreground: self.foreground.clone(),
                 metrics: self.metrics.clone(),
                 requeuer: self.requeuer.clone(),
-                version_refusals: Arc::clone(&self.version_refusals),
+                contract_refusals: Arc::clone(&self.contract_refusals),
             };
             let mut task = JoinSet::new();
             task.spawn(observer.run());

@@ -163,7 +163,7 @@ impl BrokerConnection {
 
 #[cfg(test)]
 mod tests {
-    use entente_core::client::password::{Password, PasswordHash};
+    use entente_core::client::password_hash::{Password, PasswordHash};
     use futures::future::join_all;
     use kube::runtime::reflector::ObjectRef;
 

@@ -119,7 +119,7 @@ impl BrokerConnection {
 
 #[cfg(test)]
 mod tests {
-    use entente_core::client::password::PasswordHash;
+    use entente_core::client::password_hash::PasswordHash;
     use entente_core::topology::model::{Arguments, Binding, QueueDeclaration, QueueKind};
     use entente_core::topology::virtual_host::virtual_host;
     use futures::FutureExt;

@@ -3,7 +3,7 @@
 use entente_core::broker::names::{amqp_port, client_host};
 use entente_core::client::connection_keys::Endpoint;
 use entente_core::client::diff::{ActiveUser, Desired, diff};
-use entente_core::client::password::PasswordHash;
+use entente_core::client::password_hash::PasswordHash;
 use entente_core::client::secret::{Owner, record, secret};
 use entente_core::client::validate::validate;
 use entente_core::topology::virtual_host::owner_tag;

@@ -1,7 +1,7 @@
 //! A broker's virtual hosts and users in forms that can be compared: as today's version would make them, and as they were frozen, which is in the
 //! form of RabbitMQ's definitions.
 
-use entente_core::client::password::PasswordHash;
+use entente_core::client::password_hash::PasswordHash;
 use entente_core::client::users::{ObservedUser, ObservedUsers, Permission};
 use entente_core::topology::model::{DestinationKind, Policy};
 use entente_core::topology::observed::ObservedVirtualHost;

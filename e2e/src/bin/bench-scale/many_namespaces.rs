@@ -5,7 +5,7 @@ use std::time::{Duration, Instant};
 
 use anyhow::Result;
 use entente_core::client::access::front_exchanges;
-use entente_core::client::password::PasswordHash;
+use entente_core::client::password_hash::PasswordHash;
 use entente_core::client::users::{Permission, UserAction};
 use entente_core::topology::plan::Action;
 use entente_crds::Queue;

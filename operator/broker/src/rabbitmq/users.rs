@@ -5,7 +5,7 @@
 use std::collections::{BTreeMap, BTreeSet};
 
 use async_trait::async_trait;
-use entente_core::client::password::{HASHING_ALGORITHM, PasswordHash};
+use entente_core::client::password_hash::{HASHING_ALGORITHM, PasswordHash};
 use entente_core::client::permissions::MQTT_EXCHANGE;
 use entente_core::client::users::{ObservedUser, ObservedUsers, Permission, TopicPermission, UserAction};
 use futures::try_join;

@@ -37,6 +37,7 @@ mod limits;
 mod message_age;
 mod number;
 mod objectives;
+pub mod paused_by_zero;
 pub mod pod_deletion_cost;
 mod sample;
 mod schedule;
@@ -44,7 +45,6 @@ mod service_rate;
 mod state;
 mod step;
 mod window;
-pub mod zero;
 
 pub use config::{Cap, Caps, Config};
 pub use decision::{Decision, HeldBack, Inputs, Objective};

@@ -7,7 +7,6 @@ pub mod additional_config;
 pub mod certificate_hosts;
 pub mod config_map;
 pub mod disruption_budget;
-pub mod events;
 pub mod external;
 pub mod failover;
 pub mod feature_flags;
@@ -27,6 +26,7 @@ pub mod services;
 pub mod serving;
 pub mod stateful_set;
 pub mod status;
+pub mod transition;
 pub mod validate;
 pub mod volumes;
 

@@ -1,4 +1,4 @@
-use super::super::password::Password;
+use super::super::password_hash::Password;
 use super::*;
 
 /// CA that openssl made, and its form for Java.

@@ -7,7 +7,7 @@
 
 use std::collections::{BTreeMap, BTreeSet};
 
-use super::password::PasswordHash;
+use super::password_hash::PasswordHash;
 use super::permissions::Rights;
 use super::users::{ObservedUser, ObservedUsers, UserAction};
 
@@ -206,7 +206,7 @@ pub fn revoke(
 #[cfg(test)]
 mod tests {
     use super::super::mqtt_topics::{TopicRights, expression};
-    use super::super::password::Password;
+    use super::super::password_hash::Password;
     use super::super::users::Permission;
     use super::*;
 

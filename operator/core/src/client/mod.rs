@@ -12,7 +12,7 @@ pub mod connection_keys;
 pub mod diff;
 pub mod mqtt_access;
 pub mod mqtt_topics;
-pub mod password;
+pub mod password_hash;
 pub mod permissions;
 pub mod refusals;
 pub mod rotation;

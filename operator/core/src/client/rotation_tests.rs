@@ -1,6 +1,6 @@
 //! Tests of rotation: each decision, and the whole life of a Client with interruptions and clocks that jump.
 
-use super::super::password::Password;
+use super::super::password_hash::Password;
 use super::*;
 
 fn at(second: i64) -> Timestamp {

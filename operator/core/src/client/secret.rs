@@ -17,7 +17,7 @@ use k8s_openapi::apimachinery::pkg::apis::meta::v1::{ObjectMeta, OwnerReference}
 use sha2::{Digest, Sha256};
 
 use super::connection_keys::{Endpoint, PASSWORD, TYPE, USERNAME, connection_keys};
-use super::password::Password;
+use super::password_hash::Password;
 use crate::subset::short_hex;
 use crate::topology::user_names::serial_of;
 

@@ -1,7 +1,7 @@
 use serde_json::json;
 
 use super::super::access::Unusable;
-use super::super::password::Password;
+use super::super::password_hash::Password;
 use super::*;
 
 fn at(second: i64) -> Timestamp {

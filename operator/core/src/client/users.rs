@@ -5,7 +5,7 @@ use std::fmt;
 
 use jiff::Timestamp;
 
-use super::password::PasswordHash;
+use super::password_hash::PasswordHash;
 
 /// Permission of a user in one virtual host: a regular expression over names for each right.
 #[derive(Clone, Debug, PartialEq, Eq)]

@@ -39,7 +39,7 @@ mod tests {
     use serde_json::json;
 
     use super::*;
-    use crate::client::password::{Password, PasswordHash};
+    use crate::client::password_hash::{Password, PasswordHash};
     use crate::client::users::Permission;
     use crate::resource::TopologyResource;
     use crate::topology::diff::diff;

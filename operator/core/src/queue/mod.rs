@@ -5,7 +5,7 @@ pub mod desired;
 pub mod name_claims;
 pub mod partitions;
 mod partitions_status;
-pub mod quorum;
+pub mod quorum_status;
 pub mod status;
 pub mod validate;
 
@@ -50,7 +50,7 @@ impl TopologyResource for Queue {
     }
 
     fn blocked(settings: &validate::Settings, observed: &ObservedVirtualHost) -> Option<NotReady> {
-        quorum::majority_lost(settings, observed)
+        quorum_status::majority_lost(settings, observed)
     }
 
     fn deletion(&self, observed: &ObservedVirtualHost) -> Decision {

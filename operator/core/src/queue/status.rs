@@ -7,7 +7,7 @@ use jiff::Timestamp;
 use k8s_openapi::apimachinery::pkg::apis::meta::v1::Time;
 
 use super::partitions_status::{ready_message, set_partitions};
-use super::quorum;
+use super::quorum_status;
 use super::validate::{DeadLetters, Settings};
 use crate::conditions::{self, Status, whole_second};
 use crate::resource::{BrokerView, Outcome, TopologyResource, broker_key, set_outcome};
@@ -27,7 +27,7 @@ pub fn status(queue: &Queue, outcome: &Outcome, view: Option<BrokerView<'_, Sett
     status.observed_generation = generation;
     if let Some(view) = view {
         set_location(&mut status, &queue.queue_name(), view, now);
-        quorum::set_status(&mut status, outcome, view, now);
+        quorum_status::set_status(&mut status, outcome, view, now);
     }
     status
 }

@@ -59,7 +59,7 @@ impl TopologyResource for Subscription {
             reason: reasons::TOPIC_NOT_READY,
             message: format!("{} is not in the broker yet; this goes on by itself once it is", settings.exchange),
         });
-        topic_missing.or_else(|| queue::quorum::majority_lost(&settings.queue, observed))
+        topic_missing.or_else(|| queue::quorum_status::majority_lost(&settings.queue, observed))
     }
 
     fn deletion(&self, observed: &ObservedVirtualHost) -> Decision {

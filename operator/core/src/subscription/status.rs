@@ -10,7 +10,7 @@ use jiff::Timestamp;
 use super::queue_of;
 use super::validate::Settings;
 use crate::contract::reference::Reference;
-use crate::queue::quorum;
+use crate::queue::quorum_status;
 use crate::queue::status::set_location;
 use crate::resource::{BrokerView, Outcome, set_outcome};
 
@@ -30,7 +30,7 @@ pub fn status(
         if let Some(BrokerView { broker, virtual_host, settings, observed }) = view {
             let view = BrokerView { broker, virtual_host, settings: settings.map(|settings| &settings.queue), observed };
             set_location(&mut status, &queue_of(subscription), view, now);
-            quorum::set_status(&mut status, outcome, view, now);
+            quorum_status::set_status(&mut status, outcome, view, now);
         }
     }
     SubscriptionStatus { contract: bound_version, replayed, ..subscription_status(status) }

@@ -3,7 +3,7 @@
 use serde::de::DeserializeOwned;
 use serde_json::{Value, json};
 
-use crate::status::finding::ObservedObject;
+use crate::status::object_findings::ObservedObject;
 
 /// Returns the findings about an object, the worst first.
 pub fn findings(kind: &'static str, object: &Value) -> Value {

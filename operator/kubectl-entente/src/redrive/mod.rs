@@ -19,7 +19,7 @@ use progress::ProgressLine;
 
 use crate::Outcome;
 use crate::access::Access;
-use crate::changes::Author;
+use crate::audit_event::Author;
 use crate::cluster::Cluster;
 use crate::messages::look::Look;
 use crate::messages::view::view;

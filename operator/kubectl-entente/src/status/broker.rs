@@ -10,8 +10,8 @@ use kube::api::ListParams;
 use kube::{Api, Client, ResourceExt};
 use serde::Serialize;
 
-use super::finding::{Finding, Level};
-use super::objects::of_broker;
+use super::object_findings::{Finding, Level};
+use super::read_objects::of_broker;
 use crate::cluster::is_forbidden;
 
 /// A Broker on one screen.

@@ -2,9 +2,9 @@
 
 mod arguments;
 mod broker;
-pub mod finding;
-mod objects;
+pub mod object_findings;
 mod operator;
+mod read_objects;
 mod screen;
 
 use std::cmp::Reverse;
@@ -15,9 +15,9 @@ use serde::Serialize;
 
 pub use arguments::Status;
 use broker::BrokerView;
-use finding::{Finding, Level, ObservedObject};
-use objects::{Objects, Scope};
+use object_findings::{Finding, Level, ObservedObject};
 use operator::OperatorState;
+use read_objects::{Objects, Scope};
 
 use crate::Outcome;
 use crate::output::print;
@@ -48,8 +48,8 @@ pub async fn status(arguments: &Status) -> Result<Outcome> {
         (format!("Broker {name}"), overview(operator, vec![view], Objects::default()))
     } else {
         let scope = if arguments.all_namespaces { Scope::All } else { Scope::Namespace(&cluster.namespace) };
-        let found = objects::read(client, scope).await;
-        let in_scope = objects::broker_names(client, scope).await;
+        let found = read_objects::read(client, scope).await;
+        let in_scope = read_objects::broker_names(client, scope).await;
         let serving = found.objects.iter().filter_map(|object| object.broker.as_ref());
         let names: BTreeSet<&str> = serving.chain(&in_scope).map(String::as_str).collect();
         let brokers = broker::serving(client, names).await;

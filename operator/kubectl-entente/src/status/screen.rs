@@ -4,7 +4,7 @@ use std::fmt::Write as _;
 
 use jiff::Timestamp;
 
-use super::finding::{Finding, Level};
+use super::object_findings::{Finding, Level};
 use super::operator::OperatorState;
 use super::{BrokerView, Overview};
 use crate::output::without_control_characters;

@@ -2,7 +2,7 @@
 
 mod brokers;
 mod rows;
-mod screen;
+mod table;
 
 use std::io::{IsTerminal, stdout};
 use std::time::Duration;
@@ -72,7 +72,7 @@ async fn show(cluster: &Cluster, brokers: &mut Brokers<'_>, arguments: &Top) -> 
             let rows = rows::measure(&objects, before.as_ref(), &reading);
             let text = match arguments.output {
                 Output::Json => serde_json::to_string_pretty(&rows)?,
-                Output::Human => without_control_characters(&screen::render(&cluster.namespace, &rows, arguments.limit)),
+                Output::Human => without_control_characters(&table::render(&cluster.namespace, &rows, arguments.limit)),
             };
             let outcome = print(&if is_live { format!("{CLEAR}{text}") } else { text }, Outcome::Yes);
             for problem in &problems {

@@ -6,7 +6,7 @@ use entente_crds::condition::{reasons, types};
 use jiff::Timestamp;
 
 use super::Decision;
-use crate::broker::events::Transition;
+use crate::broker::transition::Transition;
 use crate::conditions::{self, Status};
 
 /// Writes the decision about planned work into the status.

@@ -1,10 +1,10 @@
 //! Computes the status of a Broker: `(last status, observations) → status`.
 
 mod certificate;
-mod events;
 mod node_conditions;
 mod overload;
 mod patch;
+mod transitions;
 
 use std::collections::BTreeMap;
 
@@ -22,10 +22,10 @@ use crate::conditions::{self, Status};
 use crate::resource::NotReady;
 use crate::topology::names::pod_of_node;
 pub use certificate::CERTIFICATE_EXPIRING;
-pub use events::transitions;
 use node_conditions::{ConditionState, NodeConditions};
 pub use overload::{MEMORY_LOW, OVERLOADED, SLOW_ANSWERS, answers_slowly};
 pub use patch::patch;
+pub use transitions::transitions;
 
 /// Condition: whether the volumes have the declared size. Set only while they do not.
 pub const VOLUMES_GROWN: &str = "VolumesGrown";

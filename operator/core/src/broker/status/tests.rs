@@ -1,10 +1,10 @@
 use std::time::Duration;
 
 use super::*;
-use crate::broker::events::Transition;
 use crate::broker::maintenance::WeakestQueue;
 use crate::broker::observed::ObservedNode;
 use crate::broker::testing::broker;
+use crate::broker::transition::Transition;
 use crate::broker::volumes::GROWTH_REFUSED;
 use entente_crds::BrokerSpec;
 use entente_crds::broker::{Orphan, Tls, TlsMode};

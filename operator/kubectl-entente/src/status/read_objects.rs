@@ -8,7 +8,7 @@ use kube::api::ListParams;
 use kube::{Api, Resource, ResourceExt};
 use serde::de::DeserializeOwned;
 
-use super::finding::ObservedObject;
+use super::object_findings::ObservedObject;
 
 /// Where to look for objects.
 #[derive(Debug, Clone, Copy)]

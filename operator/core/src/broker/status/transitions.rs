@@ -7,9 +7,9 @@ use k8s_openapi::apimachinery::pkg::apis::meta::v1::Condition;
 
 use super::node_conditions::has_formed;
 use super::{CERTIFICATE_EXPIRING, OVERLOADED, VOLUMES_GROWN};
-use crate::broker::events::Transition;
 use crate::broker::feature_flags::FEATURE_FLAGS_ENABLED;
 use crate::broker::maintenance::planned_work;
+use crate::broker::transition::Transition;
 use crate::conditions::{self, Status};
 
 /// Returns the changes between two statuses that need an Event.

@@ -3,12 +3,12 @@
 import { h } from './vendor/preact.mjs';
 import { compact } from './format.js';
 import { WORDS, backlog, levelOf } from './health.js';
-import { NODE_HEIGHT, place } from './layers.js';
+import { NODE_HEIGHT, place } from './topology-layout.js';
 import { KINDS } from './parts.js';
 import { to } from './route.js';
 
-/** @import { Edge, Graph, How, Node } from './graph.js' */
-/** @import { Line } from './layers.js' */
+/** @import { Edge, Graph, How, Node } from './topology-graph.js' */
+/** @import { Line } from './topology-layout.js' */
 /** @import { Route } from './route.js' */
 
 /** The narrowest and the widest node. */

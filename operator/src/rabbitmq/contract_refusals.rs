@@ -24,12 +24,12 @@ type Refusals = BTreeMap<(String, RefusedTarget), (u64, Timestamp)>;
 
 /// The refusals that each contract still has to count, by the contract's UID.
 #[derive(Debug)]
-pub struct VersionRefusals {
+pub struct ContractRefusals {
     contracts: Store<ServiceContract>,
     uncounted: Mutex<BTreeMap<String, Refusals>>,
 }
 
-impl VersionRefusals {
+impl ContractRefusals {
     pub fn new(contracts: Store<ServiceContract>) -> Self {
         Self { contracts, uncounted: Mutex::default() }
     }
@@ -141,12 +141,12 @@ pub(super) mod tests {
         .unwrap()
     }
 
-    fn refusals(contracts: &[ServiceContract]) -> VersionRefusals {
+    fn refusals(contracts: &[ServiceContract]) -> ContractRefusals {
         let (reader, mut writer) = reflector::store();
         for contract in contracts {
             writer.apply_watcher_event(&Event::Apply(contract.clone()));
         }
-        VersionRefusals::new(reader)
+        ContractRefusals::new(reader)
     }
 
     #[test]

@@ -3,7 +3,7 @@
 %%
 %% Expected flow: wait, for a bounded time, until every queue keeps a majority without this node; hand leaders over to members that are in sync,
 %% which costs clients no election; close connections in waves; then RabbitMQ's own maintenance mode for what is left.
--module(rabbit_entente_leave).
+-module(rabbit_entente_shutdown).
 
 -export([run/1]).
 

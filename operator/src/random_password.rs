@@ -5,15 +5,15 @@ use rand::rngs::SysRng;
 
 /// Characters that need no quoting in a configuration file, a URI or a shell.
 const ALPHABET: &[u8; 62] = b"ABCDEFGHIJKLMNOPQRSTUVWXYZabcdefghijklmnopqrstuvwxyz0123456789";
-/// Characters of a text: 62^40 is more than 2^238.
+/// Characters of a password: 62^40 is more than 2^238.
 const LENGTH: usize = 40;
 
 #[derive(Debug, thiserror::Error)]
 #[error("the operating system gives no random numbers: {0}")]
 pub struct NoRandomness(String);
 
-/// Returns a text that cannot be guessed, from the operating system's random numbers.
-pub fn random_text() -> Result<String, NoRandomness> {
+/// Returns a password that cannot be guessed, from the operating system's random numbers.
+pub fn random_password() -> Result<String, NoRandomness> {
     let mut text = String::with_capacity(LENGTH);
     let mut bytes = [0_u8; 64];
     while text.len() < LENGTH {
@@ -30,8 +30,8 @@ mod tests {
     use super::*;
 
     #[test]
-    fn texts_are_long_plain_and_different() {
-        let (one, other) = (random_text().unwrap(), random_text().unwrap());
+    fn passwords_are_long_plain_and_different() {
+        let (one, other) = (random_password().unwrap(), random_password().unwrap());
         assert_eq!(one.len(), LENGTH);
         assert!(one.chars().all(|c| c.is_ascii_alphanumeric()));
         assert_ne!(one, other);

@@ -1,6 +1,6 @@
 // Places connected nodes in columns, so that few edges cross and none runs through a node.
 
-/** @import { Edge, Node } from './graph.js' */
+/** @import { Edge, Node } from './topology-graph.js' */
 
 /** @typedef {{ id: string, layer: number, height: number, node?: Node, top: number }} Slot a node's place, or that where an edge passes a column */
 /** @typedef {{ edge: Edge, points: { layer: number, y: number, passes: boolean }[] }} Line */
