@@ -6,6 +6,7 @@ import { WORDS, backlog, levelOf } from './health.js';
 import { NODE_HEIGHT, place } from './topology-layout.js';
 import { KINDS } from './parts.js';
 import { to } from './route.js';
+import { moveFocus } from './topology-keyboard.js';
 
 /** @import { Edge, Graph, How, Node } from './topology-graph.js' */
 /** @import { Line } from './topology-layout.js' */
@@ -57,7 +58,7 @@ export function Drawing({ route, graph, groups, edges, neighbours }) {
         tabIndex: 0,
         role: 'group',
         'aria-label': 'Graph',
-        onKeyDown: (/** @type {KeyboardEvent} */ event) => move(event, edges),
+        onKeyDown: (/** @type {KeyboardEvent} */ event) => moveFocus(event, edges),
       },
       h(
         'div',
@@ -185,37 +186,4 @@ export function NodeLink({ route, node, hidden }) {
     },
     text,
   );
-}
-
-/**
- * Moves the focus: left and right along a connection, up and down within a column.
- * @param {KeyboardEvent} event
- * @param {Edge[]} edges
- */
-function move(event, edges) {
-  const node = event.target instanceof HTMLElement ? event.target.closest('a.node') : null;
-  const id = node instanceof HTMLElement ? node.dataset['id'] : undefined;
-  if (!node || !id) return;
-  const find = (/** @type {string | undefined} */ other) =>
-    document.querySelector(`a.node[data-id="${CSS.escape(other ?? '')}"]`);
-  const beside = node.parentElement;
-  const target =
-    event.key === 'ArrowRight'
-      ? edges
-          .filter((edge) => edge.from === id)
-          .map((edge) => find(edge.to))
-          .find(Boolean)
-      : event.key === 'ArrowLeft'
-        ? edges
-            .filter((edge) => edge.to === id)
-            .map((edge) => find(edge.from))
-            .find(Boolean)
-        : event.key === 'ArrowDown'
-          ? beside?.nextElementSibling?.querySelector('a.node')
-          : event.key === 'ArrowUp'
-            ? beside?.previousElementSibling?.querySelector('a.node')
-            : undefined;
-  if (!(target instanceof HTMLElement)) return;
-  event.preventDefault();
-  target.focus();
 }

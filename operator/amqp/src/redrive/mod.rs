@@ -33,6 +33,7 @@
 //! # }
 //! ```
 
+mod limits;
 mod rate_limit;
 mod report;
 mod run;
@@ -89,9 +90,8 @@ impl Redrive {
             limit: None,
             filter: None,
             impersonates: false,
-            // Usually longer than a quorum queue takes to elect another leader.
-            idle: Duration::from_secs(3),
-            max_held: 10_000,
+            idle: limits::DEFAULT_IDLE,
+            max_held: limits::DEFAULT_MAX_HELD,
         }
     }
 }

@@ -12,6 +12,7 @@ use tokio::{
     time::{Instant, sleep_until},
 };
 
+use super::limits::MAX_IN_FLIGHT;
 use super::rate_limit::RateLimit;
 use super::{End, Failed, Progress, Redrive, Report, Target};
 use crate::address;
@@ -24,9 +25,6 @@ use crate::options::ConnectOptions;
 use crate::outcome::Outcome;
 use crate::receiver::Receiver;
 use crate::sender::Sender;
-
-/// Maximum number of copies in flight. After a run was killed, so many messages can exist twice.
-const WINDOW: u32 = 100;
 
 /// Moves dead letters as planned. Calls `on_progress` for each message that was moved or that stays.
 ///
@@ -213,7 +211,7 @@ impl<'a, P: FnMut(&Progress)> Run<'a, P> {
         let moving = u32::try_from(self.in_flight.len()).unwrap_or(u32::MAX).saturating_add(u32::from(is_waiting));
         let held = u32::try_from(self.held.len()).unwrap_or(u32::MAX);
         let remaining = self.plan.limit.map_or(u64::MAX, |limit| limit.saturating_sub(self.progress.moved + u64::from(moving)));
-        let room = WINDOW.saturating_sub(moving).min(self.plan.max_held.saturating_sub(held));
+        let room = MAX_IN_FLIGHT.saturating_sub(moving).min(self.plan.max_held.saturating_sub(held));
         let room = room.min(u32::try_from(remaining).unwrap_or(u32::MAX));
         // Does not renew the credit for each message, because that costs a frame.
         if room > 0 && self.credit <= room / 2 {

@@ -42,6 +42,7 @@ pub mod pod_deletion_cost;
 mod sample;
 mod schedule;
 mod service_rate;
+mod start_time;
 mod state;
 mod step;
 mod window;

@@ -1,8 +1,9 @@
-//! Learns how many messages a second one replica serves, and how long a new replica takes to start.
+//! Learns how many messages a second one replica serves.
 
 use serde::{Deserialize, Serialize};
 
 use super::number::finite;
+use super::start_time::StartTime;
 
 /// Acknowledged messages that are necessary to know a rate.
 const MIN_MESSAGES: f64 = 4.0;
@@ -15,8 +16,6 @@ const MEMORY: f64 = 60.0;
 /// Replicas have recovered if one interval has this many messages, and this many times more than the learned rate explains.
 const RECOVERED_MESSAGES: f64 = 20.0;
 const RECOVERED_FACTOR: f64 = 8.0;
-/// Assumed seconds of a start until a start was measured.
-const DEFAULT_START: f64 = 15.0;
 
 /// Acknowledged messages, and the seconds that replicas worked for them.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Serialize, Deserialize)]
@@ -67,14 +66,9 @@ pub struct Service {
     /// The learned rate; 0 if unknown.
     #[serde(rename = "rate", with = "super::number")]
     learned: f64,
-    /// Seconds that a start takes; 0 if unknown.
-    #[serde(rename = "start", with = "super::number")]
-    start: f64,
-    /// Sum of the seconds that each new replica was awaited since the last raise began.
-    #[serde(rename = "awaited", with = "super::number")]
-    awaited: f64,
-    /// Number of new replicas since the last raise began.
-    raised: u32,
+    /// Stored with the rate, in one object.
+    #[serde(flatten)]
+    pub start: StartTime,
 }
 
 impl Service {
@@ -119,26 +113,6 @@ impl Service {
     /// Returns the messages per second of one replica: the learned rate, or the configured one.
     pub fn rate(&self, configured: Option<f64>) -> Option<f64> {
         Some(self.learned).filter(|rate| *rate > 0.0).or(configured)
-    }
-
-    /// Learns how long a start takes. `raised` is the number of newly requested replicas, `awaited` the number of
-    /// replicas that are not ready.
-    pub fn starts(&mut self, raised: u32, awaited: u32, seconds: f64) {
-        self.raised = self.raised.saturating_add(raised);
-        if awaited == 0 {
-            if self.raised > 0 {
-                let measured = (self.awaited / f64::from(self.raised)).min(600.0);
-                self.start = if self.start > 0.0 { 0.7 * self.start + 0.3 * measured } else { measured };
-            }
-            (self.raised, self.awaited) = (0, 0.0);
-        } else if self.raised > 0 {
-            self.awaited = finite(self.awaited + f64::from(awaited) * seconds);
-        }
-    }
-
-    /// Returns the seconds that a new replica takes to start.
-    pub fn start(&self) -> f64 {
-        if self.start > 0.0 { self.start } else { DEFAULT_START }
     }
 }
 
@@ -227,16 +201,11 @@ mod tests {
     }
 
     #[test]
-    fn a_start_is_the_time_replicas_were_awaited() {
-        let mut service = Service::default();
-        service.starts(2, 2, 1.0);
-        for _ in 0..9 {
-            service.starts(0, 2, 1.0);
-        }
-        for _ in 0..10 {
-            service.starts(0, 1, 1.0);
-        }
-        service.starts(0, 0, 1.0);
-        assert!((service.start() - 15.0).abs() < 1e-9, "one of 10 s, one of 20 s");
+    fn the_stored_format_has_the_start_time_beside_the_rate() {
+        let stored = r#"{"saturated":{"n":0,"t":0},"idling":{"n":0,"t":0},"rate":2,"start":7.5,"awaited":3,"raised":1}"#;
+        let service: Service = serde_json::from_str(stored).unwrap();
+        assert_eq!((service.rate(None), service.start.seconds()), (Some(2.0), 7.5));
+        let written = serde_json::to_value(service).unwrap();
+        assert_eq!(["start", "awaited", "raised"].map(|key| written[key].as_f64()), [Some(7.5), Some(3.0), Some(1.0)]);
     }
 }

@@ -119,7 +119,7 @@ impl State {
             || self.decided != saved.decided
             || self.downstream.is_saturated() != saved.downstream.is_saturated()
             || differ_much(self.service.rate(None), saved.service.rate(None))
-            || differ_much(Some(self.service.start()), Some(saved.service.start()))
+            || differ_much(Some(self.service.start.seconds()), Some(saved.service.start.seconds()))
     }
 
     /// Returns whether this code could have produced all times of the state. Text from a status may have been edited.

@@ -62,7 +62,7 @@ pub fn step(config: &Config, mut state: State, sample: &Sample, now: Timestamp) 
                 time: state.time,
                 arrivals: state.arrivals.rate(&before.arrivals),
                 service: before.service.rate(config.service_rate),
-                start: before.service.start(),
+                start: before.service.start.seconds(),
                 ledger: &ledger,
                 ready: counts.ready,
                 backlog: backlog(counts),
@@ -167,7 +167,7 @@ fn observe_queue(config: &Config, state: &mut State, counts: &QueueCounts, targe
     let ready_replicas = ready(target);
     let spec = target.spec_replicas;
     let raised = state.spec.map_or(0, |last| spec.saturating_sub(last));
-    state.service.starts(raised, spec - ready_replicas, number::seconds(passed));
+    state.service.start.learn(raised, spec - ready_replicas, number::seconds(passed));
     let last = state.last.take();
     if last.as_ref().is_none_or(|last| last.ready_replicas != ready_replicas) || state.spec != Some(spec) {
         state.steady = state.watched;

@@ -1,11 +1,10 @@
 //! Broker objects for a valid Queue.
 
-use entente_crds::QueueSpec;
-use entente_crds::queue::{Overflow, QueueType};
-use serde_json::{Value, json};
+use entente_crds::queue::QueueType;
+use serde_json::json;
 
-use super::partitions;
 use super::validate::{DeadLetters, Partitioning, Settings};
+use super::{partitions, policy};
 use crate::resource::Stages;
 use crate::taps;
 use crate::topology::default_policies::{
@@ -16,7 +15,6 @@ use crate::topology::model::{Arguments, ExchangeDeclaration, Policy, QueueDeclar
 use crate::topology::names::{
     closing_policy, dead_letter_queue, exact_pattern, front_exchange, partitions_pattern, queue_policy,
 };
-use crate::topology::stream_segments::{SEGMENT_SIZE_SETTING, segment_size};
 use crate::topology::virtual_host::DEAD_LETTER_EXCHANGE;
 
 /// Returns the desired broker objects for these settings.
@@ -26,7 +24,7 @@ use crate::topology::virtual_host::DEAD_LETTER_EXCHANGE;
 /// is usable in half the time. With at-most-once dead lettering, the dead-letter queue belongs to the first stage.
 pub fn desired(settings: &Settings) -> Stages {
     let name = &settings.name;
-    let definition = definition(settings);
+    let definition = policy::definition(settings);
     let shared = match settings.type_ {
         QueueType::Quorum => default_settings(),
         QueueType::Classic => default_classic_settings(),
@@ -120,40 +118,6 @@ fn arguments(settings: &Settings) -> Arguments {
     arguments
 }
 
-/// Returns the settings that can change during the life of the queue, by a policy.
-fn definition(settings: &Settings) -> Arguments {
-    let mut definition = Arguments::new();
-    let mut put = |key: &str, value: Option<Value>| {
-        if let Some(value) = value {
-            definition.insert(key.to_owned(), value);
-        }
-    };
-    put("max-length-bytes", settings.max_bytes.map(Value::from));
-    if settings.type_ == QueueType::Stream {
-        // The unit of a stream's maximum age is one second. The TTL is rounded up, so that no message is deleted too early.
-        put("max-age", settings.message_ttl.map(|millis| json!(format!("{}s", millis.div_ceil(1_000)))));
-        let is_limited = settings.max_bytes.is_some() || settings.message_ttl.is_some();
-        put(SEGMENT_SIZE_SETTING, is_limited.then(|| json!(segment_size(settings.max_bytes))));
-        return definition;
-    }
-    put("message-ttl", settings.message_ttl.map(Value::from));
-    put("max-length", settings.max_length.map(Value::from));
-    put("consumer-timeout", settings.consumer_timeout.map(Value::from));
-    let drop_head = settings.overflow == Overflow::DropHead;
-    put("overflow", Some(json!(if drop_head { "drop-head" } else { "reject-publish" })));
-    if settings.type_ == QueueType::Quorum {
-        put("delivery-limit", Some(json!(settings.delivery_limit.unwrap_or(QueueSpec::DEFAULT_DELIVERY_LIMIT))));
-        // RabbitMQ supports at-least-once only together with reject-publish.
-        let supports_at_least_once = !drop_head && settings.dead_letters != DeadLetters::Discard;
-        put("dead-letter-strategy", Some(json!(if supports_at_least_once { "at-least-once" } else { "at-most-once" })));
-        if let Some(delay) = settings.retry_delay {
-            put("delayed-retry-type", Some(json!("all")));
-            put("delayed-retry-min", Some(json!(delay)));
-        }
-    }
-    definition
-}
-
 fn dead_letters(settings: &Settings) -> Desired {
     let own_queue = dead_letter_queue(&settings.name);
     let route = |destination: Option<&str>| Claim::route(DEAD_LETTER_EXCHANGE, &settings.name, destination);
@@ -174,10 +138,11 @@ fn dead_letters(settings: &Settings) -> Desired {
 #[cfg(test)]
 mod tests {
     use entente_crds::Queue;
-    use serde_json::json;
+    use serde_json::{Value, json};
 
     use super::super::validate::validate;
     use super::*;
+    use crate::topology::stream_segments::SEGMENT_SIZE_SETTING;
 
     fn stages(spec: Value) -> Stages {
         desired(&validate(&Queue::new("q", serde_json::from_value(spec).unwrap())).unwrap())

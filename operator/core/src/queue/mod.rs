@@ -5,6 +5,7 @@ pub mod desired;
 pub mod name_claims;
 pub mod partitions;
 mod partitions_status;
+mod policy;
 pub mod quorum_status;
 pub mod status;
 pub mod validate;

@@ -27,6 +27,7 @@ mod property_rules;
 mod prove;
 mod references;
 mod sample;
+mod unsupported_keywords;
 mod validate;
 mod validate_message;
 mod value_set;

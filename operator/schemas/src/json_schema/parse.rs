@@ -12,19 +12,10 @@ use super::keywords::{Keywords, Parsed};
 use super::node::{Condition, Contains, Draft, Id, Node, Reading};
 use super::pattern::Pattern;
 use super::references::References;
+use super::unsupported_keywords::{REFUSED, UNKNOWN};
 use crate::SchemaError;
 use crate::limits::json_schema::{MAX_CHAIN, MAX_OBJECTS};
 use crate::text::step;
-
-/// Unsupported keywords that restrict a value.
-const UNKNOWN: [&str; 2] = ["unevaluatedProperties", "unevaluatedItems"];
-/// Refused keywords, which change the meaning of other schemas, and the advice to their authors.
-const REFUSED: [(&str, &str); 4] = [
-    ("$dynamicRef", "use $ref"),
-    ("$dynamicAnchor", "use $anchor"),
-    ("$recursiveRef", "use $ref"),
-    ("$recursiveAnchor", "use $anchor"),
-];
 
 /// Parses a document once for each reading. Returns the number of the root for each.
 pub fn parse<const COUNT: usize>(

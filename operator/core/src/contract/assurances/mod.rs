@@ -16,6 +16,7 @@
 //!   current length.
 //! - The first few probes give no result.
 
+mod probe_intervals;
 pub mod probe_messages;
 pub mod probe_route;
 pub mod status;

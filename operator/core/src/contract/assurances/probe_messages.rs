@@ -3,6 +3,7 @@
 use std::collections::VecDeque;
 use std::time::Duration;
 
+use super::probe_intervals::{EVERY, FAILURE_INTERVAL, FIRST_INTERVAL, FIRST_PROBES};
 use super::status::ProbeResults;
 use super::window::{Probe, Window};
 
@@ -93,13 +94,6 @@ impl ProbeMessages {
         }
     }
 }
-
-/// Interval between two probes.
-pub const EVERY: Duration = Duration::from_secs(5);
-const FAILURE_INTERVAL: Duration = Duration::from_millis(500);
-/// The number of first probes with a shorter interval, so that results are available soon.
-const FIRST_PROBES: u64 = 5;
-const FIRST_INTERVAL: Duration = Duration::from_secs(1);
 
 #[cfg(test)]
 mod tests {
