@@ -4,7 +4,7 @@ use std::collections::BTreeMap;
 
 use entente_broker::admin::QueueStates;
 use entente_core::conditions::whole_second;
-use entente_core::orphans::TaggedVirtualHost;
+use entente_core::orphans::{TaggedVirtualHost, shorten_namespaces, shorten_orphans};
 use entente_core::quota::{Used, used};
 use entente_core::topology::observed::Counts;
 use entente_core::topology::virtual_host::owner_tag;
@@ -19,11 +19,6 @@ use serde_json::json;
 use crate::k8s::client;
 use crate::rabbitmq::BrokerConnection;
 
-/// Maximum number of namespaces in a Broker's status.
-const MAX_NAMESPACES: usize = 200;
-/// Maximum number of orphans in a Broker's status.
-const MAX_ORPHANS: usize = 50;
-
 /// Writes the status if it changed.
 pub async fn write(
     client: &Client,
@@ -31,9 +26,7 @@ pub async fn write(
     mut orphans: Vec<Orphan>,
     namespaces: Vec<NamespaceUse>,
 ) -> anyhow::Result<()> {
-    let count = (orphans.len() > MAX_ORPHANS).then(|| i64::try_from(orphans.len())).transpose()?;
-    orphans.sort_by(|a, b| b.messages.cmp(&a.messages).then_with(|| a.virtual_host.cmp(&b.virtual_host)));
-    orphans.truncate(MAX_ORPHANS);
+    let count = shorten_orphans(&mut orphans);
     let last = broker.status.as_ref().map(|status| (&status.orphans, status.orphan_count, &status.namespaces));
     if last.map_or(orphans.is_empty() && namespaces.is_empty(), |last| last == (&orphans, count, &namespaces)) {
         return Ok(());
@@ -70,8 +63,7 @@ pub fn namespace_uses(connection: &BrokerConnection, broker: &Broker, virtual_ho
             None => last.get(name.as_str()).map(|last| (*last).clone()),
         })
         .collect();
-    all.sort_by(|a, b| a.name.cmp(&b.name));
-    all.truncate(MAX_NAMESPACES);
+    shorten_namespaces(&mut all);
     all
 }
 
