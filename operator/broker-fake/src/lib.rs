@@ -1,5 +1,7 @@
 //! A broker in memory, for unit tests of code that uses a broker.
 
+mod nodes;
+
 use std::collections::{BTreeMap, BTreeSet};
 use std::net::IpAddr;
 use std::sync::{Mutex, MutexGuard, PoisonError};
@@ -7,20 +9,21 @@ use std::time::Duration;
 
 use async_trait::async_trait;
 use entente_broker::admin::{AdminError, BrokerAdmin, Changes, Digests, Messages, Node, Overview, QueueStates};
-use entente_broker::nodes::{NodeAdmin, Selection};
 use entente_broker::users::UserAdmin;
 use entente_core::autoscaler::pod_deletion_cost::ClientConnection;
-use entente_core::broker::maintenance::{MemberChange, Members, Move};
 use entente_core::client::users::{ObservedUsers, UserAction};
 use entente_core::contract::usage::Sender;
 use entente_core::orphans::TaggedVirtualHost;
 use entente_core::topology::observed::{Counts, ObservedQueue, ObservedVirtualHost, QueueState};
 use entente_core::topology::plan::Action;
 
+pub use nodes::FakeCluster;
+
 /// Keeps the state that is written to it, and refuses what RabbitMQ refuses.
 #[derive(Debug, Default)]
 pub struct FakeBroker {
     state: Mutex<State>,
+    cluster: Mutex<FakeCluster>,
 }
 
 #[derive(Debug, Default)]
@@ -220,37 +223,6 @@ impl UserAdmin for FakeBroker {
             return Err(AdminError::Refused { status: 400, reason: "vhost_or_user_not_found".to_owned() });
         }
         state.users.apply(action);
-        Ok(())
-    }
-}
-
-#[async_trait]
-impl NodeAdmin for FakeBroker {
-    async fn members(&self, _: Selection) -> Result<Option<Members>, AdminError> {
-        Ok(None)
-    }
-
-    async fn move_leaders(&self, _: &[Move]) -> Result<Vec<String>, AdminError> {
-        Ok(Vec::new())
-    }
-
-    async fn change_members(&self, _: &[MemberChange]) -> Result<Vec<String>, AdminError> {
-        Ok(Vec::new())
-    }
-
-    async fn remove_node(&self, _: &str) -> Result<(), AdminError> {
-        Ok(())
-    }
-
-    async fn close_connections(&self, _: &str, _: u32) -> Result<u32, AdminError> {
-        Ok(0)
-    }
-
-    async fn disabled_feature_flags(&self) -> Result<Vec<String>, AdminError> {
-        Ok(Vec::new())
-    }
-
-    async fn enable_feature_flags(&self) -> Result<(), AdminError> {
         Ok(())
     }
 }

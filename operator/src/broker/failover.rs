@@ -10,6 +10,7 @@ use std::time::{Duration, Instant};
 use entente_broker::nodes::Selection;
 use entente_core::broker::failover;
 use entente_core::broker::failover::Stage;
+use entente_core::broker::maintenance::Members;
 use entente_crds::Broker;
 use entente_crds::broker::Failover;
 use jiff::Timestamp;
@@ -22,8 +23,6 @@ use serde_json::json;
 use super::events;
 use crate::k8s::client;
 use crate::rabbitmq::ConnectionPool;
-use crate::rabbitmq::probe::BrokerProbe;
-use crate::rabbitmq::probe::ConnectionProbe;
 
 /// Time between two reads of the queues' members.
 const INTERVAL: Duration = Duration::from_millis(150);
@@ -44,9 +43,8 @@ pub struct LostNode {
 pub async fn measure(client: Client, connections: Arc<ConnectionPool>, recorder: Recorder, lost: LostNode) {
     let LostNode { broker, pod, last_answer } = lost;
     let at = Timestamp::now().checked_sub(last_answer.elapsed()).unwrap_or_else(|_| Timestamp::now());
-    let probe = ConnectionProbe::new(connections);
     while last_answer.elapsed() < MAX_DURATION {
-        let Ok(Some(members)) = probe.members(&broker, Selection::All).await else {
+        let Some(members) = read_members(&connections, &broker).await else {
             // The request went to the lost node. The pause is longer here: failed requests open the circuit breaker that all requests to this
             // broker share.
             tokio::time::sleep(INTERVAL * 4).await;
@@ -58,6 +56,11 @@ pub async fn measure(client: Client, connections: Arc<ConnectionPool>, recorder:
             Stage::Over => return record(&client, &recorder, &broker, pod, at, last_answer).await,
         }
     }
+}
+
+async fn read_members(connections: &ConnectionPool, broker: &Broker) -> Option<Members> {
+    let connection = connections.get(broker).await.ok()?;
+    connection.read(|admin| admin.members(Selection::All)).await.ok()?
 }
 
 async fn record(client: &Client, recorder: &Recorder, broker: &Broker, node: String, at: Timestamp, last_answer: Instant) {

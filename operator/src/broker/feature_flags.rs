@@ -1,5 +1,6 @@
 //! Enables the feature flags of a new RabbitMQ release when they are due, see [`entente_core::broker::feature_flags`].
 
+use entente_broker::nodes::NodeAdmin;
 use entente_core::broker::feature_flags::{FEATURE_FLAGS_ENABLED, State, Wait, settled_since, wait};
 use entente_core::broker::transition::Transition;
 
@@ -19,7 +20,8 @@ pub async fn reconcile(scope: Scope<'_>, nodes: &ObservedNodes<'_>) -> State {
     if !is_observed || !matches!(nodes.probed, Some(Ok(_))) {
         return State::Unknown;
     }
-    let Ok(flags) = ctx.probe.disabled_feature_flags(broker).await else { return State::Unknown };
+    let Ok(connection) = ctx.probe.connection(broker).await else { return State::Unknown };
+    let Ok(flags) = connection.read(NodeAdmin::disabled_feature_flags).await else { return State::Unknown };
     if flags.is_empty() {
         ctx.remember(identity.uid, |memory| memory.feature_flags_complete = Some(since));
         return State::NothingPending;
@@ -27,8 +29,8 @@ pub async fn reconcile(scope: Scope<'_>, nodes: &ObservedNodes<'_>) -> State {
     if let Some(why) = wait(broker.spec.feature_flags.unwrap_or_default(), since, &last_status.conditions, now) {
         return State::Pending { flags, why };
     }
-    if let Err(error) = ctx.probe.enable_feature_flags(broker).await {
-        return State::Pending { flags, why: Wait::Failed(error) };
+    if let Err(error) = connection.maintain(NodeAdmin::enable_feature_flags).await {
+        return State::Pending { flags, why: Wait::Failed(error.to_string()) };
     }
     let note = format!("enabled RabbitMQ's feature flags {}", flags.join(", "));
     events::publish(ctx, broker, vec![Transition { warning: false, pod: None, reason: FEATURE_FLAGS_ENABLED.into(), note }])

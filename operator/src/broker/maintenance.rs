@@ -37,7 +37,7 @@ pub fn no_work(last_status: &BrokerStatus) -> Decision {
 
 /// Decides the next step and executes it.
 pub async fn maintain(scope: Scope<'_>, nodes: &ObservedNodes<'_>) -> Result<Decision, Error> {
-    let Scope { ctx, broker, last_status, now, .. } = scope;
+    let Scope { broker, last_status, now, .. } = scope;
     let annotations = broker.metadata.annotations.as_ref();
     let view = View {
         declared: broker.spec.replicas,
@@ -62,22 +62,13 @@ pub async fn maintain(scope: Scope<'_>, nodes: &ObservedNodes<'_>) -> Result<Dec
     let problem = match &decision.action {
         None => None,
         Some(Action::Evict(pod)) => evict(scope, pod, &nodes.pods).await?,
-        Some(Action::Move(moves)) if moves.is_empty() => None,
-        Some(Action::Move(moves)) => with_timeout(ctx.probe.move_leaders(broker, moves)).await,
-        Some(Action::Change(changes)) if changes.is_empty() => None,
-        Some(Action::Change(changes)) => with_timeout(ctx.probe.change_members(broker, changes)).await,
-        Some(Action::Remove(node)) => with_timeout(ctx.probe.remove_node(broker, node)).await,
         Some(Action::Resize(size)) => resize(scope, nodes.set, *size).await?,
-        Some(Action::Close { pod, most }) => {
-            let node = match answer {
-                BrokerAnswer::Answered { cluster: seen, .. } => seen.nodes.iter().find(|node| pod_of_node(&node.name) == pod),
-                BrokerAnswer::Missed | BrokerAnswer::Unreachable => None,
-            };
-            match node {
-                Some(node) => with_timeout(ctx.probe.close_connections(broker, &node.name, *most)).await,
-                None => None,
-            }
-        }
+        Some(Action::Move(moves)) if moves.is_empty() => None,
+        Some(Action::Change(changes)) if changes.is_empty() => None,
+        Some(action) => match tokio::time::timeout(STEP_TIMEOUT, execute_at_broker(scope, action, nodes)).await {
+            Ok(outcome) => outcome.err().map(|error| error.to_string()),
+            Err(_) => Some(format!("the broker did not answer within {} s", STEP_TIMEOUT.as_secs())),
+        },
     };
     // Steps that only spare clients an interruption have a time limit: a failure here delays the work, and does not stop it.
     if let (Some(problem), Some(message)) = (problem, &mut decision.message) {
@@ -115,7 +106,11 @@ impl MembersState {
 async fn read_members(scope: Scope<'_>, queues: Selection) -> (MembersState, Option<WeakestQueue>) {
     let Scope { ctx, broker, identity, .. } = scope;
     let requested_at = Instant::now();
-    let answer = match tokio::time::timeout(READ_TIMEOUT, ctx.probe.members(broker, queues)).await {
+    let read = async {
+        let connection = ctx.probe.connection(broker).await?;
+        connection.read(|admin| admin.members(queues)).await.map_err(|error| error.to_string())
+    };
+    let answer = match tokio::time::timeout(READ_TIMEOUT, read).await {
         Ok(Ok(Some(members))) => members,
         Ok(Ok(None)) => return (MembersState::NotServed, None),
         Ok(Err(error)) => {
@@ -148,12 +143,34 @@ fn compare(previous: &mut Option<(Instant, Members)>, answer: Members, now: Inst
     }
 }
 
-/// Executes a step at the broker. Returns why it failed, if it did.
-async fn with_timeout(step: impl Future<Output = Result<(), String>>) -> Option<String> {
-    match tokio::time::timeout(STEP_TIMEOUT, step).await {
-        Ok(outcome) => outcome.err(),
-        Err(_) => Some(format!("the broker did not answer within {} s", STEP_TIMEOUT.as_secs())),
+/// Executes a step at the broker. What fails is tried again at the next reconcile.
+async fn execute_at_broker(scope: Scope<'_>, action: &Action, nodes: &ObservedNodes<'_>) -> anyhow::Result<()> {
+    let connection = scope.ctx.probe.connection(scope.broker).await.map_err(anyhow::Error::msg)?;
+    let broker = &connection.key;
+    match action {
+        Action::Move(moves) => {
+            let failed = connection.maintain(|admin| admin.move_leaders(moves)).await?;
+            if let Some(first) = failed.first() {
+                tracing::info!(broker, failed = failed.len(), first, "some leaders were not moved; trying again later");
+            }
+        }
+        Action::Change(changes) => {
+            let failed = connection.maintain(|admin| admin.change_members(changes)).await?;
+            if let Some(first) = failed.first() {
+                anyhow::bail!("{} of {} members could not be moved yet: {first}", failed.len(), changes.len());
+            }
+        }
+        Action::Remove(node) => connection.maintain(|admin| admin.remove_node(node)).await?,
+        Action::Close { pod, most } => {
+            let Some(Ok(cluster)) = &nodes.probed else { return Ok(()) };
+            let Some(node) = cluster.nodes.iter().find(|node| pod_of_node(&node.name) == pod) else { return Ok(()) };
+            let closed = connection.maintain(|admin| admin.close_connections(&node.name, *most)).await?;
+            tracing::info!(broker, node = node.name, closed, "closed client connections before a restart");
+        }
+        // These are steps in Kubernetes.
+        Action::Evict(_) | Action::Resize(_) => {}
     }
+    Ok(())
 }
 
 /// Evicts a pod. Returns why not, if the disruption budget or the API server does not allow it.

@@ -214,7 +214,7 @@ impl BrokerConnection {
 }
 
 #[cfg(test)]
-pub(super) mod tests {
+pub(crate) mod tests {
     use entente_broker_fake::FakeBroker;
 
     use super::*;

@@ -1,47 +1,29 @@
-//! The calls that the Broker controller makes to a broker.
+//! Asks a broker for its nodes and its version, for the Broker controller.
 
 use std::collections::HashMap;
 use std::sync::{Arc, Mutex, PoisonError};
 use std::time::{Duration, Instant};
 
 use async_trait::async_trait;
-use entente_broker::nodes::{NodeAdmin, Selection};
 use entente_core::broker::external::{ObservedRabbitMq, ProbeError};
-use entente_core::broker::maintenance::{MemberChange, Members, Move};
 use entente_core::broker::observed::{ObservedCluster, ObservedNode};
 use entente_crds::Broker;
 use futures::try_join;
 use kube::ResourceExt;
 
+use super::connection::BrokerConnection;
 use super::external;
 use super::pool::ConnectionPool;
 
-/// Observes a broker and does planned work on its nodes. Tests use a fake.
+/// Observes a broker. Tests use a fake.
 #[async_trait]
 pub trait BrokerProbe: Send + Sync {
     /// Returns the nodes of the cluster and the version. This only reads. The error gets into the status, so it must
     /// not contain credentials.
     async fn probe(&self, broker: &Broker) -> Result<ObservedCluster, String>;
 
-    /// Returns the state of all queue members; `None` if the image is too old to report it.
-    async fn members(&self, broker: &Broker, queues: Selection) -> Result<Option<Members>, String>;
-
-    /// Moves leaders of queues. Moves that fail are tried again at the next reconcile.
-    async fn move_leaders(&self, broker: &Broker, moves: &[Move]) -> Result<(), String>;
-
-    /// Adds and removes members of queues. Changes that fail are tried again at the next reconcile.
-    async fn change_members(&self, broker: &Broker, changes: &[MemberChange]) -> Result<(), String>;
-
-    /// Removes a node without queue members from the cluster, by its name in RabbitMQ. The caller repeats this until
-    /// the cluster no longer lists the node.
-    async fn remove_node(&self, broker: &Broker, node: &str) -> Result<(), String>;
-
-    /// Closes up to `limit` client connections of a node, by its name in RabbitMQ.
-    async fn close_connections(&self, broker: &Broker, node: &str, limit: u32) -> Result<(), String>;
-
-    async fn disabled_feature_flags(&self, broker: &Broker) -> Result<Vec<String>, String>;
-
-    async fn enable_feature_flags(&self, broker: &Broker) -> Result<(), String>;
+    /// Returns the connection for planned work on the nodes.
+    async fn connection(&self, broker: &Broker) -> Result<Arc<BrokerConnection>, String>;
 
     /// Returns the state of an external broker, with the current data of its Secret. While the circuit breaker is
     /// open, the broker counts as [`Trouble::Silent`] without a reason.
@@ -64,7 +46,7 @@ impl ConnectionProbe {
     }
 
     async fn ask(&self, broker: &Broker) -> Result<ObservedCluster, String> {
-        let connection = self.connections.get(broker).await.map_err(|error| error.to_string())?;
+        let connection = self.connection(broker).await?;
         // Both requests are one call for the circuit breaker. As two calls, one of them could be the breaker's probe.
         // The breaker would refuse the other, and this would cancel the probe.
         let begin = Instant::now();
@@ -103,55 +85,8 @@ impl BrokerProbe for ConnectionProbe {
         answer
     }
 
-    async fn members(&self, broker: &Broker, queues: Selection) -> Result<Option<Members>, String> {
-        let connection = self.connections.get(broker).await.map_err(|error| error.to_string())?;
-        connection.read(|admin| admin.members(queues)).await.map_err(|error| error.to_string())
-    }
-
-    async fn move_leaders(&self, broker: &Broker, moves: &[Move]) -> Result<(), String> {
-        let connection = self.connections.get(broker).await.map_err(|error| error.to_string())?;
-        let failed = connection.maintain(|admin| admin.move_leaders(moves)).await.map_err(|error| error.to_string())?;
-        if let Some(first) = failed.first() {
-            tracing::info!(
-                broker = connection.key,
-                failed = failed.len(),
-                first,
-                "some leaders were not moved; trying again later"
-            );
-        }
-        Ok(())
-    }
-
-    async fn change_members(&self, broker: &Broker, changes: &[MemberChange]) -> Result<(), String> {
-        let connection = self.connections.get(broker).await.map_err(|error| error.to_string())?;
-        let failed = connection.maintain(|admin| admin.change_members(changes)).await.map_err(|error| error.to_string())?;
-        match failed.first() {
-            Some(first) => Err(format!("{} of {} members could not be moved yet: {first}", failed.len(), changes.len())),
-            None => Ok(()),
-        }
-    }
-
-    async fn remove_node(&self, broker: &Broker, node: &str) -> Result<(), String> {
-        let connection = self.connections.get(broker).await.map_err(|error| error.to_string())?;
-        connection.maintain(|admin| admin.remove_node(node)).await.map_err(|error| error.to_string())
-    }
-
-    async fn close_connections(&self, broker: &Broker, node: &str, limit: u32) -> Result<(), String> {
-        let connection = self.connections.get(broker).await.map_err(|error| error.to_string())?;
-        let closed =
-            connection.maintain(|admin| admin.close_connections(node, limit)).await.map_err(|error| error.to_string())?;
-        tracing::info!(broker = connection.key, node, closed, "closed client connections before a restart");
-        Ok(())
-    }
-
-    async fn disabled_feature_flags(&self, broker: &Broker) -> Result<Vec<String>, String> {
-        let connection = self.connections.get(broker).await.map_err(|error| error.to_string())?;
-        connection.read(NodeAdmin::disabled_feature_flags).await.map_err(|error| error.to_string())
-    }
-
-    async fn enable_feature_flags(&self, broker: &Broker) -> Result<(), String> {
-        let connection = self.connections.get(broker).await.map_err(|error| error.to_string())?;
-        connection.maintain(NodeAdmin::enable_feature_flags).await.map_err(|error| error.to_string())
+    async fn connection(&self, broker: &Broker) -> Result<Arc<BrokerConnection>, String> {
+        self.connections.get(broker).await.map_err(|error| error.to_string())
     }
 
     async fn probe_external(&self, broker: &Broker) -> Result<ObservedRabbitMq, ProbeError> {

@@ -22,7 +22,7 @@ async fn of_an_external_broker_nothing_is_made() {
     world.reconcile().await;
     assert!(world.api.take_writes().is_empty());
     // One missed answer changes nothing, several in a row do. While the circuit breaker is open, the reason stays.
-    let fail_probes = |why: &str| *world.probe.answer.lock().unwrap() = Err(why.to_owned());
+    let fail_probes = |why: &str| world.rabbitmq.cluster().answer = Err(why.to_owned());
     fail_probes("refused");
     assert_eq!(world.reconcile().await, Outcome { requeue_after: Some(SOON) });
     assert_eq!(world.ready().0, "True");

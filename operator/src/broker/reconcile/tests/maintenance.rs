@@ -52,7 +52,7 @@ async fn i1_a_restart_moves_leaders_and_clients_first_and_another_operator_goes_
         }
     }
     assert_eq!(evicted, [format!("POST {CORE}/pods/main-broker-2/eviction")]);
-    assert_eq!(*world.probe.done.lock().unwrap(), ["moved", "closed"]);
+    assert_eq!(world.rabbitmq.cluster().done, ["moved", "closed"]);
     let status = world.broker().status.unwrap();
     assert_eq!(conditions::get(&status.conditions, types::PLANNED_WORK).unwrap().reason, "Restarting");
     assert_eq!(conditions::get(&status.conditions, types::LEADERS_BALANCED).unwrap().status, "False");
@@ -71,7 +71,7 @@ async fn i1_a_node_that_is_too_many_is_emptied_before_the_set_gets_smaller() {
         world.reconcile_later().await;
     }
     assert_eq!(replicas(), Some(2), "{:?}", world.broker().status);
-    assert_eq!(*world.probe.done.lock().unwrap(), ["moved", "members", "closed", "removed", "removed"]);
+    assert_eq!(world.rabbitmq.cluster().done, ["moved", "members", "closed", "removed", "removed"]);
     let status = world.broker().status.unwrap();
     assert_eq!(conditions::get(&status.conditions, types::PLANNED_WORK).unwrap().reason, "Removing");
     assert!(world.evictions().is_empty());
@@ -90,7 +90,7 @@ async fn i6_a_switchover_is_done_once() {
     }
     let status = world.broker().status.unwrap();
     assert_eq!(status.switchover.unwrap().message, "main-broker-2 leads no queue");
-    assert_eq!(*world.probe.done.lock().unwrap(), ["moved"]);
+    assert_eq!(world.rabbitmq.cluster().done, ["moved"]);
     world.api.take_writes();
     world.set_members();
     world.reconcile_later().await;

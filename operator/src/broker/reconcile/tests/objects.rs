@@ -130,7 +130,7 @@ async fn i4_a_deleted_broker_is_left_to_the_garbage_collector() {
 #[tokio::test]
 async fn i5_a_missed_answer_changes_nothing_at_first() {
     let world = World::formed(&json!({})).await;
-    *world.probe.answer.lock().unwrap() = Err("connection refused".into());
+    world.rabbitmq.cluster().answer = Err("connection refused".into());
     for _ in 0..2 {
         assert_eq!(world.reconcile().await, Outcome { requeue_after: Some(SOON) });
         assert_eq!(world.api.take_writes(), Vec::<String>::new());

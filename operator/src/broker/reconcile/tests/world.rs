@@ -1,14 +1,14 @@
 //! A Broker with a fake API server, and a fake RabbitMQ whose answers the test sets.
 
 use std::collections::BTreeMap;
-use std::sync::{Arc, Mutex};
+use std::sync::Arc;
 use std::time::Duration;
 
 use async_trait::async_trait;
-use entente_broker::nodes::Selection;
+use entente_broker_fake::FakeBroker;
 use entente_core::broker::external::{ObservedRabbitMq, ProbeError};
+use entente_core::broker::maintenance::Members;
 use entente_core::broker::maintenance::quorum_members::{Member, QueueMembers};
-use entente_core::broker::maintenance::{Change, MemberChange, Members, Move};
 use entente_core::broker::observed::{ObservedCluster, ObservedNode};
 use entente_core::conditions;
 use entente_crds::Broker;
@@ -20,89 +20,30 @@ use crate::broker::outcome::Outcome;
 use crate::broker::reconcile::reconcile;
 use crate::broker::{BrokerContext, BrokerSettings, ServedNamespaces};
 use crate::k8s::fake_api::FakeApi;
+use crate::rabbitmq::BrokerConnection;
+use crate::rabbitmq::connection::tests::connection;
 use crate::rabbitmq::probe::BrokerProbe;
 
 pub const BROKER: &str = "/apis/entente.dev/v1alpha1/namespaces/messaging/brokers/main";
 pub const SET: &str = "/apis/apps/v1/namespaces/messaging/statefulsets/main-broker";
 pub const CORE: &str = "/api/v1/namespaces/messaging";
 
-/// A RabbitMQ that answers what the test has set.
-pub struct FakeProbe {
-    /// The answer to the next probe.
-    pub answer: Mutex<Result<ObservedCluster, String>>,
-    pub members: Mutex<Option<Members>>,
-    /// The steps of planned work that were requested.
-    pub done: Mutex<Vec<String>>,
-}
+/// Probes a broker in memory.
+struct FakeProbe(Arc<FakeBroker>, Arc<BrokerConnection>);
 
 #[async_trait]
 impl BrokerProbe for FakeProbe {
     async fn probe(&self, _: &Broker) -> Result<ObservedCluster, String> {
-        self.answer.lock().unwrap().clone()
+        self.0.cluster().answer.clone()
     }
 
-    async fn members(&self, _: &Broker, _: Selection) -> Result<Option<Members>, String> {
-        Ok(self.members.lock().unwrap().clone())
-    }
-
-    async fn move_leaders(&self, _: &Broker, moves: &[Move]) -> Result<(), String> {
-        self.done.lock().unwrap().push("moved".into());
-        if let Some(members) = self.members.lock().unwrap().as_mut() {
-            for step in moves {
-                members
-                    .queues
-                    .iter_mut()
-                    .filter(|queue| queue.name == step.queue)
-                    .for_each(|queue| queue.leader = Some(step.to.clone()));
-            }
-        }
-        Ok(())
-    }
-
-    async fn change_members(&self, _: &Broker, changes: &[MemberChange]) -> Result<(), String> {
-        self.done.lock().unwrap().push("members".into());
-        for queue in self.members.lock().unwrap().iter_mut().flat_map(|members| &mut members.queues) {
-            for MemberChange { node, change, .. } in changes {
-                match change {
-                    Change::Remove => queue.members.retain(|member| member.node != *node),
-                    Change::Add => {
-                        queue.members.push(Member { node: node.clone(), runs: true, votes: true, written: 1, committed: 1 });
-                    }
-                }
-            }
-        }
-        Ok(())
-    }
-
-    /// The first call stops the node, the second removes it from the cluster.
-    async fn remove_node(&self, _: &Broker, node: &str) -> Result<(), String> {
-        self.done.lock().unwrap().push("removed".into());
-        let mut answer = self.answer.lock().unwrap();
-        let Ok(answer) = answer.as_mut() else { return Err("nothing there".into()) };
-        answer.nodes.retain(|member| member.running || member.name != node);
-        answer.nodes.iter_mut().filter(|member| member.name == node).for_each(|member| member.running = false);
-        Ok(())
-    }
-
-    async fn close_connections(&self, _: &Broker, node: &str, _: u32) -> Result<(), String> {
-        self.done.lock().unwrap().push("closed".into());
-        if let Some(members) = self.members.lock().unwrap().as_mut() {
-            members.connections.remove(node);
-        }
-        Ok(())
-    }
-
-    async fn disabled_feature_flags(&self, _: &Broker) -> Result<Vec<String>, String> {
-        Ok(Vec::new())
-    }
-
-    async fn enable_feature_flags(&self, _: &Broker) -> Result<(), String> {
-        Err("no flag is off".into())
+    async fn connection(&self, _: &Broker) -> Result<Arc<BrokerConnection>, String> {
+        Ok(Arc::clone(&self.1))
     }
 
     async fn probe_external(&self, _: &Broker) -> Result<ObservedRabbitMq, ProbeError> {
         let tags = vec!["administrator".to_owned()];
-        match self.answer.lock().unwrap().clone() {
+        match self.0.cluster().answer.clone() {
             Ok(ObservedCluster { nodes, version, .. }) => Ok(ObservedRabbitMq {
                 version,
                 exchange_types: Vec::new(),
@@ -116,18 +57,15 @@ impl BrokerProbe for FakeProbe {
 
 pub struct World {
     pub api: FakeApi,
-    pub probe: Arc<FakeProbe>,
+    pub rabbitmq: Arc<FakeBroker>,
     pub ctx: BrokerContext,
 }
 
 impl World {
     pub fn new(spec: &Value) -> Self {
         let api = FakeApi::default();
-        let probe = Arc::new(FakeProbe {
-            answer: Mutex::new(Err("nothing there".into())),
-            members: Mutex::default(),
-            done: Mutex::default(),
-        });
+        let (rabbitmq, connection) = connection();
+        let probe = Arc::new(FakeProbe(Arc::clone(&rabbitmq), Arc::new(connection)));
         let client = api.client();
         let settings = BrokerSettings {
             image: "broker:dev".into(),
@@ -138,8 +76,8 @@ impl World {
             namespaces: ServedNamespaces::parse(["messaging"], "entente-system"),
         };
         let recorder = Recorder::new(client.clone(), Reporter { controller: "entente".into(), instance: None });
-        let ctx = BrokerContext::new(client, settings, probe.clone(), recorder);
-        let world = Self { api, probe, ctx };
+        let ctx = BrokerContext::new(client, settings, probe, recorder);
+        let world = Self { api, rabbitmq, ctx };
         world.declare(spec, 1);
         world
     }
@@ -166,7 +104,7 @@ impl World {
     }
 
     pub fn another_installation(&self, settings: BrokerSettings) -> BrokerContext {
-        BrokerContext::new(self.api.client(), settings, self.probe.clone(), self.ctx.recorder.clone())
+        BrokerContext::new(self.api.client(), settings, self.ctx.probe.clone(), self.ctx.recorder.clone())
     }
 
     pub async fn reconcile(&self) -> Outcome {
@@ -218,7 +156,7 @@ impl World {
             alarms: Vec::new(),
         };
         let nodes = running.into_iter().enumerate().map(node).collect();
-        *self.probe.answer.lock().unwrap() = Ok(ObservedCluster {
+        self.rabbitmq.cluster().answer = Ok(ObservedCluster {
             nodes,
             version: "4.3.6".into(),
             memory_percent: None,
@@ -233,7 +171,7 @@ impl World {
             (0..3).map(|ordinal| Member { node: node(ordinal), runs: true, votes: true, written: 1, committed: 1 }).collect();
         let queue = QueueMembers { virtual_host: "shop".into(), name: "q".into(), leader: Some(node(2)), members };
         let connections = [(node(2), 1)].into();
-        *self.probe.members.lock().unwrap() = Some(Members { queues: vec![queue], connections, bound: Some(BTreeMap::new()) });
+        self.rabbitmq.cluster().members = Some(Members { queues: vec![queue], connections, bound: Some(BTreeMap::new()) });
     }
 
     pub fn annotate(&self, key: &str, value: &str) {
