@@ -147,7 +147,7 @@ impl Watches {
             namespaces: Watched::start(client, namespace_fingerprint),
             queues: Watched::start(client, queue_fingerprint),
             topics: Watched::start(client, topic_fingerprint),
-            subscriptions: Watched::start(client, spec_fingerprint),
+            subscriptions: Watched::start(client, queue_fingerprint),
             clients: Watched::start(client, spec_fingerprint),
             contracts: Watched::start(client, contract_fingerprint),
         };

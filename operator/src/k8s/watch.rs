@@ -7,8 +7,9 @@ use std::sync::{Arc, Mutex, PoisonError};
 
 use entente_core::broker::external::why_unusable;
 use entente_core::conditions::{get, is_true};
+use entente_core::resource::StatusResource;
 use entente_crds::condition::types;
-use entente_crds::{Broker, Queue, ServiceContract, Topic};
+use entente_crds::{Broker, ServiceContract, Topic};
 use futures::channel::mpsc::{UnboundedSender, unbounded};
 use futures::future::ready;
 use futures::{Stream, StreamExt};
@@ -163,10 +164,11 @@ pub fn spec_fingerprint<K: Resource>(object: &K) -> String {
     format!("{:?} {:?}", object.meta().uid, object.meta().generation)
 }
 
-/// Returns what Clients depend on in a Queue: the spec, and whether it is ready. They can send only once its queue exists.
-pub fn queue_fingerprint(queue: &Queue) -> String {
-    let ready = queue.status.as_ref().is_some_and(|status| is_true(&status.conditions, types::READY));
-    format!("{} {ready}", spec_fingerprint(queue))
+/// Returns what Clients depend on in a Queue or Subscription: the spec, and whether it is ready. They can use it only once its
+/// queue exists.
+pub fn queue_fingerprint<K: StatusResource>(object: &K) -> String {
+    let ready = object.last_status().is_some_and(|status| is_true(K::conditions(status), types::READY));
+    format!("{} {ready}", spec_fingerprint(object))
 }
 
 /// Returns what other objects depend on in a Broker: the spec, whether it is ready and supports filters, what prevents its use, and whether it
@@ -275,7 +277,7 @@ mod tests {
         let fingerprint = |status: &str, message: &str| {
             let ready = serde_json::json!({"type": "Ready", "status": status, "reason": "R", "message": message, "lastTransitionTime": "2026-01-01T00:00:00Z"});
             let queue = serde_json::json!({"metadata": {}, "spec": {}, "status": {"conditions": [ready]}});
-            queue_fingerprint(&serde_json::from_value(queue).unwrap())
+            queue_fingerprint::<Queue>(&serde_json::from_value(queue).unwrap())
         };
         assert_ne!(fingerprint("False", "a"), fingerprint("True", "a"));
         assert_eq!(fingerprint("True", "a"), fingerprint("True", "b"));
