@@ -44,6 +44,18 @@ is_unchanged() {
 }
 since_known() { changes 1 "$(jq -c .digests "$WORK/known")" | jq -e "$1"; }
 tells_weakest() { api 2 GET 'entente/members?only=weakest' | jq -e '.queues | length == 1 and .[0].leader != null and (.[0].members | map(.votes) == [true, true, true])'; }
+# Declares and deletes queues, and asks for the weakest one meanwhile.
+is_safe_while_queues_come_and_go() {
+  local n pid status=0
+  api 0 PUT vhosts/passing '{}'
+  for n in 0 1 2 3 4 5 6 7; do
+    api 0 PUT "queues/passing/q$n" '{"durable": true, "arguments": {"x-queue-type": "quorum"}}'
+    api 0 DELETE "queues/passing/q$n"
+  done &
+  pid=$!
+  while kill -0 "$pid" 2>/dev/null; do tells_weakest || status=1; done
+  wait "$pid" && api 0 DELETE vhosts/passing && return "$status"
+}
 
 part_planned() {
   local n
@@ -56,6 +68,7 @@ part_planned() {
   check "a virtual host is told whole" until_true 5 told_whole
   check "an empty queue says so" until_true 5 stands 1 '.q0[2:5] == [0, 0, 0]'
   check "the weakest queue is told alone" until_true 5 tells_weakest
+  check "queues that come and go are not weak" is_safe_while_queues_come_and_go
   check "what is unchanged is left out, by any node" until_true 5 is_unchanged
   check "a message is sent" publish_to_q0
   check "its count is a change" until_true 5 since_known '.queues.plan.q0[1][2] == 1'

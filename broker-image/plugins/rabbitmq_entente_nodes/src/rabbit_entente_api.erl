@@ -60,7 +60,7 @@ resource_exists(Request, State) -> {true, Request, State}.
 
 to_json(Request, {members, _} = State) ->
     IsWhole = not lists:member({<<"only">>, <<"weakest">>}, cowboy_req:parse_qs(Request)),
-    case case IsWhole of true -> rabbit_entente_members:all(); false -> rabbit_entente_members:weakest() end of
+    case case IsWhole of true -> rabbit_entente_members:all(); false -> rabbit_entente_weakest:find() end of
         {ok, Queues, Connections} ->
             Bound = #{Node => #{count => Count, example => label(Name)} || IsWhole, Node := {Count, Name} <- rabbit_entente_queues:bound()},
             {json:encode(#{queues => [queue(Queue) || Queue <- Queues], connections => Connections, bound => Bound}), Request, State};

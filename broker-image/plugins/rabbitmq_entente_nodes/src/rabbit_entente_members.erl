@@ -3,7 +3,7 @@
 %% RabbitMQ's own page of a queue asks every member of that one queue, which does not do for a thousand of them.
 -module(rabbit_entente_members).
 
--export([all/0, weakest/0, local/0, roles/0, spare/1, metrics/1, table/2, lives/1, goals/1, in_sync/2, critical/3, change/1]).
+-export([all/0, ask/3, local/0, roles/0, roles/1, metrics/1, table/2, lives/1, goals/1, in_sync/2, critical/3, change/1]).
 
 -export_type([queue/0, metrics/0]).
 
@@ -16,35 +16,28 @@
 
 %% `not_served': a node runs that does not have this plugin yet.
 -spec all() -> {ok, [queue()], #{node() => non_neg_integer()}} | not_served.
-all() -> ask(local).
-
-%% The same for the one queue that survives the fewest failures, without the positions in its log.
--spec weakest() -> {ok, [queue()], #{node() => non_neg_integer()}} | not_served.
-weakest() ->
-    case ask(roles) of
-        {ok, [], _} = None -> None;
-        {ok, Queues, Connections} -> {ok, [element(3, lists:min([{spare(Queue), Name, Queue} || #{name := Name} = Queue <- Queues]))], Connections};
-        not_served -> all()
-    end.
-
-%% Members with a vote beyond a majority.
--spec spare(queue()) -> non_neg_integer().
-spare(#{leader := undefined}) -> 0;
-spare(#{members := Members}) -> max(0, length([Node || {Node, #{votes := true}} <- Members]) - length(Members) div 2 - 1).
+all() -> ask(local, [], rabbit_entente_catalog:quorum()).
 
 %% Who leads and who votes on this node.
 -spec roles() -> answer().
-roles() ->
-    #{members => #{Name => metrics(#{state => State, membership => Membership}) || {Name, State, Membership} <- ets:tab2list(ra_state), is_pid(whereis(Name))},
+roles() -> roles_in(ets:tab2list(ra_state)).
+
+%% The same for these members.
+-spec roles([atom()]) -> answer().
+roles(Names) -> roles_in(lists:append([ets:lookup(ra_state, Name) || Name <- Names])).
+
+roles_in(Rows) ->
+    #{members => #{Name => metrics(#{state => State, membership => Membership}) || {Name, State, Membership} <- Rows, is_pid(whereis(Name))},
       connections => 0}.
 
-ask(What) ->
+%% Calls a function of this module on each node that runs, and returns what that says of these queues.
+-spec ask(local | roles, [term()], [rabbit_entente_catalog:entry()]) -> {ok, [queue()], #{node() => non_neg_integer()}} | not_served.
+ask(What, Arguments, Queues) ->
     Nodes = rabbit_nodes:list_running(),
-    Answers = lists:zip(Nodes, erpc:multicall(Nodes, ?MODULE, What, [], ?TIMEOUT)),
+    Answers = lists:zip(Nodes, erpc:multicall(Nodes, ?MODULE, What, Arguments, ?TIMEOUT)),
     case [Node || {Node, {error, {exception, undef, _}}} <- Answers] of
         [] ->
             Told = #{Node => Answer || {Node, {ok, Answer}} <- Answers},
-            Queues = rabbit_entente_catalog:quorum(),
             Connections = #{Node => Count || Node := #{connections := Count} <- Told},
             {ok, [table(Queue, Told) || Queue <- Queues], Connections};
         _ ->

@@ -50,10 +50,3 @@ away_test_() ->
     Led = fun(Name, Leader) -> (queue([9, 9, 9]))#{name := Name, leader := Leader} end,
     [?_assertEqual([{q1, c}, {q2, b}], rabbit_entente_leaders:away([Led(q1, a), Led(q2, a), Led(q3, b)], Goals, a)),
      {"nobody to go to", ?_assertEqual([], rabbit_entente_leaders:away([queue([9, down, down])], Goals, a))}].
-
-spare_test_() ->
-    Spare = fun(Leader, Votes) -> rabbit_entente_members:spare(#{leader => Leader, members => [{a, #{votes => Vote}} || Vote <- Votes]}) end,
-    [?_assertEqual(1, Spare(a, [true, true, true])),
-     ?_assertEqual(0, Spare(a, [true, true, false])),
-     ?_assertEqual(0, Spare(a, [true, false, false])),
-     ?_assertEqual(0, Spare(undefined, [true, true, true]))].
