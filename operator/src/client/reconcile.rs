@@ -114,6 +114,10 @@ async fn reconcile_existing(client: &Client, ctx: &ClientContext) -> Result<Acti
         // Decides again: the turn may have taken minutes, in which Queues have come and grants have ended.
         return Box::pin(reconcile_existing(&client, ctx)).await;
     }
+    if !client.has_conditions() && referenced.iter().any(|referenced| referenced.is_new_in(&settings.namespace)) {
+        // The first status of that object requeues the Client. A warning about its missing queue would be outdated in a moment.
+        return Err(Stop::Requeue(ctx.resync));
+    }
     Ok(reconciliation.write(client, &access).await?)
 }
 

@@ -5,7 +5,7 @@ use std::sync::Arc;
 use entente_core::client::access::{Found, Unusable};
 use entente_core::client::validate::{Entry, Target};
 use entente_core::contract::reference::Reference;
-use entente_core::resource::NotReady;
+use entente_core::resource::{NotReady, StatusResource};
 use entente_core::subscription::validate::topic_namespace;
 use entente_crds::grant::Verb;
 use entente_crds::subscription::ContractRef;
@@ -41,6 +41,16 @@ impl Referenced {
             Self::Subscription(subscription, topic) => Found::Subscription(subscription, topic.as_deref()),
             Self::Subscribed(subscription, contract) => Found::Subscribed(subscription, contract.as_deref()),
             Self::Contract(contract, held) => Found::Contract(contract, *held),
+        }
+    }
+
+    /// Returns whether the object is a Queue or Subscription of this namespace that has no status yet. Whether an object of
+    /// another namespace exists must not show (invariant I3).
+    pub fn is_new_in(&self, namespace: &str) -> bool {
+        match self {
+            Self::Queue(queue) => queue.metadata.namespace.as_deref() == Some(namespace) && !queue.has_conditions(),
+            Self::Subscription(subscription, _) | Self::Subscribed(subscription, _) => !subscription.has_conditions(),
+            Self::Nothing | Self::Topic(_) | Self::Contract(..) => false,
         }
     }
 
@@ -110,5 +120,27 @@ impl ClientContext {
             subscription.spec.contract_ref.as_ref().map(|reference| (version(reference), Verb::Receive))
         });
         used.collect()
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use serde_json::{Value, json};
+
+    use super::*;
+
+    fn queue(namespace: &str, status: &Value) -> Referenced {
+        let queue = json!({"metadata": {"name": "q", "namespace": namespace}, "spec": {}, "status": status});
+        Referenced::Queue(Arc::new(serde_json::from_value(queue).unwrap()))
+    }
+
+    #[test]
+    fn i3_only_an_own_queue_without_a_status_is_waited_for() {
+        let not_ready = json!({"conditions": [
+            {"type": "Ready", "status": "False", "reason": "Invalid", "message": "", "lastTransitionTime": "2026-01-01T00:00:00Z"},
+        ]});
+        assert!(queue("shop", &json!({})).is_new_in("shop"));
+        assert!(!queue("shop", &not_ready).is_new_in("shop"));
+        assert!(!queue("other", &json!({})).is_new_in("shop"));
     }
 }

@@ -167,8 +167,8 @@ pub fn spec_fingerprint<K: Resource>(object: &K) -> String {
 /// Returns what Clients depend on in a Queue or Subscription: the spec, and whether it is ready. They can use it only once its
 /// queue exists.
 pub fn queue_fingerprint<K: StatusResource>(object: &K) -> String {
-    let ready = object.last_status().is_some_and(|status| is_true(K::conditions(status), types::READY));
-    format!("{} {ready}", spec_fingerprint(object))
+    let ready = object.last_status().and_then(|status| get(K::conditions(status), types::READY)).map(|ready| &ready.status);
+    format!("{} {ready:?}", spec_fingerprint(object))
 }
 
 /// Returns what other objects depend on in a Broker: the spec, whether it is ready and supports filters, what prevents its use, and whether it
