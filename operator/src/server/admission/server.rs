@@ -27,7 +27,7 @@ use tokio::sync::{OwnedSemaphorePermit, Semaphore};
 use super::lookup::{Context, Lookup, look_up};
 use super::names::ServiceNames;
 use super::request::{Operation, Request, Review};
-use super::time_limit::{admit_unchecked, review_in_time};
+use super::time_limit::{COMPARE_TIMEOUT, RECEIVE_TIMEOUT, admit_unchecked, review_in_time};
 use super::{certificate, response};
 use crate::metrics::{Metrics, ReviewLabels};
 use crate::server::tls::{ServingCertificate, TlsListener};
@@ -37,10 +37,6 @@ const MAX_REQUEST_BYTES: usize = 8 * 1024 * 1024;
 /// Total size of the requests that are processed at once, in MiB. In memory, JSON is several times as large.
 const MAX_CONCURRENT_MIB: u32 = 8;
 const MIB: u64 = 1024 * 1024;
-/// Time limit of waiting for a turn, and of receiving the body of a request.
-const RECEIVE_TIMEOUT: Duration = Duration::from_secs(1);
-/// Time limit of comparing schemas. The controller compares the rest. The limit of a whole review is in [`super::time_limit`].
-const COMPARE_TIMEOUT: Duration = Duration::from_millis(1500);
 /// Time between two reads of the certificate, which the leader may have renewed.
 const CERTIFICATE_INTERVAL: Duration = Duration::from_secs(5);
 

@@ -1,4 +1,4 @@
-//! The time limit of a review. When the time is over, the object is admitted unchecked, with a warning.
+//! The time limits of a review. When the time is over, the object is admitted unchecked, with a warning.
 
 use std::time::{Duration, Instant};
 
@@ -7,6 +7,10 @@ use entente_core::admission_result::AdmissionResult;
 /// Time limit from the arrival of a request to the answer. The limit is below the webhook's `timeoutSeconds` (chart value
 /// `admission.timeoutSeconds`), so that the warning still reaches the user.
 const REVIEW_TIMEOUT: Duration = Duration::from_millis(2500);
+/// Time limit of waiting for a turn, and of receiving the body of a request.
+pub const RECEIVE_TIMEOUT: Duration = Duration::from_secs(1);
+/// Time limit of comparing schemas. The controller compares the rest.
+pub const COMPARE_TIMEOUT: Duration = Duration::from_millis(1500);
 /// Warning for an object that was admitted unchecked. The controllers check the object again.
 const UNCHECKED_WARNING: &str =
     "Entente had no time to check this before it was stored; the object's status will say whether it is fine";
