@@ -97,11 +97,11 @@ bench-reconcile: cluster-up images install ## how fast Queues are Ready, and wha
 	@$(TIMED) "bench-reconcile" bash -euc 'cargo build $(CARGO_FLAGS) --bin bench-reconcile && target/release/bench-reconcile'
 
 .PHONY: bench-reaction
-bench-reaction: cluster-up images install ## from the message that crosses the threshold to the write of /scale, in turns with a real KEDA; CASES=thousand: what 1,000 scaled queues cost; target/bench/reaction.json
+bench-reaction: cluster-up images install-for-bench ## from the message that crosses the threshold to the write of /scale, in turns with a real KEDA; CASES=thousand: what 1,000 scaled queues cost; target/bench/reaction.json
 	@$(TIMED) "bench-reaction" bash -euc 'cargo build $(CARGO_FLAGS) --bin bench-reaction && e2e/keda/with-keda.sh target/release/bench-reaction'
 
 .PHONY: bench-scale
-bench-scale: cluster-up images install ## many namespaces, and many Queues in one: rates, rest, restart; NAMESPACES, QUEUES, CASES=namespaces,queues,overload; target/bench/scale.json
+bench-scale: cluster-up images install-for-bench ## many namespaces, and many Queues in one: rates, rest, restart; NAMESPACES, QUEUES, CASES=namespaces,queues,overload; target/bench/scale.json
 	@$(TIMED) "bench-scale" bash -euc 'cargo build $(CARGO_FLAGS) --bin bench-scale && target/release/bench-scale'
 
 .PHONY: bench-topic
@@ -139,6 +139,10 @@ images: ## the broker's, the operator's and the example apps' image, as archives
 .PHONY: install
 install: ## loads the images into the cluster and installs the chart, with the values of e2e/values.yaml
 	@$(TIMED) "installation" e2e/install.sh e2e/values.yaml
+
+.PHONY: install-for-bench
+install-for-bench:
+	@$(TIMED) "installation" e2e/install.sh e2e/values.yaml e2e/bench-values.yaml
 
 .PHONY: crds
 crds: ## writes crds/yaml, the chart's copy and the tables in docs/reference from the types

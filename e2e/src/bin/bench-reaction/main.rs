@@ -8,6 +8,8 @@ use anyhow::Result;
 use clap::{Parser, ValueEnum};
 use entente_e2e::report::Report;
 
+use scalers::Scaler;
+
 /// How soon consumers are scaled, and what it takes to watch many queues.
 ///
 /// Needs the chart installed on an otherwise idle cluster. Everything that is made is removed afterwards.
@@ -22,6 +24,9 @@ struct Options {
     /// Queues that are watched.
     #[arg(long, env = "QUEUES", default_value_t = 1000)]
     queues: usize,
+    /// Autoscalers that take turns, separated by commas.
+    #[arg(long, env = "SCALERS", value_delimiter = ',', default_value = "entente,keda-polling,keda-pushed")]
+    scalers: Vec<Scaler>,
 }
 
 #[derive(Clone, Copy, ValueEnum)]
@@ -34,16 +39,16 @@ enum Case {
 
 #[tokio::main]
 async fn main() -> Result<()> {
-    let Options { cases, spikes, queues } = Options::parse();
+    let Options { cases, spikes, queues, scalers } = Options::parse();
     let mut report = Report::new("reaction");
     let mut outcome = Ok(());
     for case in cases {
         outcome = match case {
             Case::Spikes => {
-                let from_zero = spikes::measure("from zero", 0, spikes, &mut report).await;
-                from_zero.and(spikes::measure("from one", 1, spikes.div_ceil(4), &mut report).await)
+                let from_zero = spikes::measure("from zero", 0, spikes, &scalers, &mut report).await;
+                from_zero.and(spikes::measure("from one", 1, spikes.div_ceil(4), &scalers, &mut report).await)
             }
-            Case::Thousand => many_queues::measure(queues, spikes, &mut report).await,
+            Case::Thousand => many_queues::measure(queues, spikes, &scalers, &mut report).await,
         };
         if outcome.is_err() {
             break;

@@ -24,6 +24,8 @@ use kube::Api;
 use kube::api::{DeleteParams, ListParams, PostParams};
 use serde_json::{Value, json};
 
+use crate::scalers::Scaler;
+
 /// Seconds for which each case is measured.
 const MEASURED_SECONDS: u64 = 60;
 /// Number of Queues that receive messages in the second case.
@@ -37,16 +39,16 @@ const DEAD_LETTERS: &str = "dead-ones";
 const TICKS: &str = "entente_autoscaler_tick_seconds";
 const AGES: &str = "entente_autoscaler_sample_age_seconds";
 
-pub async fn measure(count: usize, spikes: usize, report: &mut Report) -> Result<()> {
+pub async fn measure(count: usize, spikes: usize, scalers: &[Scaler], report: &mut Report) -> Result<()> {
     with_test_context("thousand", async |context: &TestContext| {
-        let outcome = measure_all(context, count, spikes, report).await;
+        let outcome = measure_all(context, count, spikes, scalers, report).await;
         let removed = remove(context).await;
         outcome.and(removed)
     })
     .await
 }
 
-async fn measure_all(context: &TestContext, count: usize, spikes: usize, report: &mut Report) -> Result<()> {
+async fn measure_all(context: &TestContext, count: usize, spikes: usize, scalers: &[Scaler], report: &mut Report) -> Result<()> {
     make(context, count).await?;
     let rest = async || {
         tokio::time::sleep(seconds(MEASURED_SECONDS)).await;
@@ -61,7 +63,7 @@ async fn measure_all(context: &TestContext, count: usize, spikes: usize, report:
     let asleep = measure_case(context, &case, report, rest).await?;
     report.add(&case, "broker_cpu_percent_more", "%", asleep - unscaled, "<= 5");
     if spikes > 0 {
-        crate::spikes::measure(&format!("from zero beside {count}"), 0, spikes, report).await?;
+        crate::spikes::measure(&format!("from zero beside {count}"), 0, spikes, scalers, report).await?;
     }
     let busy = count.min(BUSY);
     measure_case(context, &format!("{count} with a trickle"), report, async || send_every_second(context, busy).await).await?;

@@ -1,6 +1,7 @@
 //! The autoscalers that are compared. KEDA is the real one that `e2e/keda/with-keda.sh` runs.
 
 use anyhow::{Context, Result};
+use clap::ValueEnum;
 use entente_e2e::audit;
 use entente_e2e::cluster::SYSTEM;
 use entente_e2e::scaled_consumers::{Consumers, WORK};
@@ -11,7 +12,7 @@ use serde_json::{Value, json};
 pub const MESSAGES_PER_REPLICA: usize = 5;
 const MAX_REPLICAS: i32 = 2;
 
-#[derive(Clone, Copy, PartialEq, Eq)]
+#[derive(Clone, Copy, PartialEq, Eq, ValueEnum)]
 pub enum Scaler {
     Entente,
     /// KEDA's own scaler for RabbitMQ, which asks the queue each second.

@@ -32,9 +32,9 @@ struct Times {
 }
 
 /// Sends spikes to the queue of each autoscaler while it has `from` replicas.
-pub async fn measure(case: &str, from: i32, spikes: usize, report: &mut Report) -> Result<()> {
+pub async fn measure(case: &str, from: i32, spikes: usize, scalers: &[Scaler], report: &mut Report) -> Result<()> {
     // The HPA asks KEDA every 15 s, whoever answers KEDA.
-    let scalers = [Scaler::Entente, Scaler::KedaPolling, Scaler::KedaPushed].into_iter().take(if from == 0 { 3 } else { 2 });
+    let scalers = scalers.iter().copied().filter(|scaler| from == 0 || *scaler != Scaler::KedaPushed);
     let mut lanes = Vec::new();
     for (number, scaler) in scalers.enumerate() {
         lanes.push((scaler, TestContext::begin(&format!("reaction-{number}")).await?, Times::default()));
