@@ -27,6 +27,8 @@ struct State {
     observed: Option<(ObservedUsers, Instant)>,
     /// Successful actions since the current read began.
     since_read_began: Vec<UserAction>,
+    /// When the last successful read began.
+    asked_at: Option<Instant>,
     /// Number of current reads.
     reads: usize,
 }
@@ -119,8 +121,13 @@ impl BrokerConnection {
         self.read_users_now().await
     }
 
+    /// Reads the users now. Callers that arrive during a read share the next read, which begins after they have asked.
     pub async fn refresh_users(&self) -> Result<(), BrokerError> {
+        let asked_at = Instant::now();
         let _one_at_a_time = self.users.reading.lock().await;
+        if self.users.state().asked_at.is_some_and(|last| last > asked_at) {
+            return Ok(());
+        }
         self.read_users_now().await
     }
 
@@ -128,9 +135,10 @@ impl BrokerConnection {
     /// finds no difference any more.
     async fn read_users_now(&self) -> Result<(), BrokerError> {
         self.adopt().await?;
-        let read = self.users.begin_read();
+        let (read, asked_at) = (self.users.begin_read(), Instant::now());
         let answer = self.read(UserAdmin::read_users).await?;
         self.requeue_owners(&read.finish(answer));
+        self.users.state().asked_at = Some(asked_at);
         Ok(())
     }
 
@@ -234,5 +242,19 @@ mod tests {
         broker.fail_with(Some(entente_broker::admin::AdminError::Refused { status: 400, reason: "no".into() }));
         assert!(connection.refresh_users().await.is_err());
         assert!(has(&connection, "shop.web.1"));
+    }
+
+    /// Seen: each of 500 deleted Clients read all 1,000 users, one after another, until most had run out of time.
+    #[tokio::test]
+    async fn refreshes_of_the_users_are_shared_and_still_begin_after_they_were_asked_for() {
+        let (broker, connection) = crate::rabbitmq::connection::tests::connection();
+        let in_progress = connection.users.reading.lock().await;
+        let mut reads = std::pin::pin!(join_all((0..25).map(|_| connection.refresh_users())));
+        assert!(futures::poll!(&mut reads).is_pending());
+        drop(in_progress);
+        assert!(reads.await.iter().all(Result::is_ok));
+        assert_eq!(broker.calls(), 1);
+        connection.refresh_users().await.unwrap();
+        assert_eq!(broker.calls(), 2, "what was read before is not fresh");
     }
 }
