@@ -30,8 +30,8 @@ use crate::topology::requeue_intervals::OUTAGE_REQUEUE;
 
 /// The time between two attempts for a Client that no longer exists.
 const PAUSE: Duration = Duration::from_secs(2);
-/// The number of attempts for a Client that no longer exists. After the last one its users stay at the broker, and the log says
-/// so.
+/// The number of attempts for a Client that no longer exists. After the last one its users are left to the controller of
+/// orphans.
 const ATTEMPTS: u32 = 30;
 /// The time limit of the one attempt in a namespace that is being deleted.
 const TERMINATING_TIMEOUT: Duration = Duration::from_secs(25);
@@ -114,7 +114,7 @@ fn delete_users_later(ctx: &ClientContext, client: &Client, broker: &Broker) {
             }
         }
         let (namespace, name) = (client.namespace().unwrap_or_default(), client.name_any());
-        tracing::warn!(namespace, name, "the Client's users stay at the broker, which did not answer");
+        tracing::warn!(namespace, name, "the broker did not answer: the Client's users are deleted once its namespace is gone");
     });
 }
 

@@ -8,5 +8,6 @@ mod controller;
 mod deletion;
 mod reconcile;
 mod status;
+mod users;
 
 pub use context::OrphanController;

@@ -1,6 +1,8 @@
 //! What a deleted namespace leaves in the broker: kept, reported, and taken up again.
 
 use anyhow::{Result, ensure};
+use entente_core::topology::user_names::user_name;
+use entente_core::topology::virtual_host::owner_tag;
 use entente_crds::Broker;
 use entente_e2e::amqp::{drain, send};
 use entente_e2e::cluster::SYSTEM;
@@ -45,6 +47,21 @@ async fn i1_a_namespace_that_comes_back_has_its_messages() -> Result<()> {
         let got = drain(&context.broker, &context.namespace, "orders").await?;
         ensure!(got == ["orders-0", "orders-1", "orders-2"], "{got:?}");
         Ok(())
+    })
+    .await
+}
+
+/// A Client lets its namespace go even if the broker does not answer. The user that is made here is what it leaves then.
+#[tokio::test]
+async fn a_user_that_a_deleted_namespace_has_left_is_deleted() -> Result<()> {
+    with_test_context("left-user", async |context| {
+        context.create_ready("orders", json!({})).await?;
+        let broker = Objects::<Broker>::of(&context.cluster, SYSTEM).api.get(&context.cluster.broker).await?;
+        let user = format!("users/{}", user_name(&context.namespace, "web", 1));
+        let tags = [owner_tag(&broker.metadata.uid.unwrap_or_default())];
+        context.broker.put(&user, json!({"password": "left", "tags": tags})).await?;
+        delete_namespace(context).await?;
+        wait_until("the user is deleted", seconds(150), async || Ok(context.broker.get(&user).await?.is_none())).await.map(drop)
     })
     .await
 }
