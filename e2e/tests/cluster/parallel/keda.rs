@@ -5,12 +5,13 @@ use entente_e2e::amqp;
 use entente_e2e::client_programs::{Binding, Clients, Program};
 use entente_e2e::cluster::SYSTEM;
 use entente_e2e::test_context::{TestContext, with_test_context};
-use entente_e2e::wait::{seconds, wait_until};
+use entente_e2e::wait::{seconds, wait_for, wait_until};
 use serde_json::{Value, json};
 
 const SERVICE: &str = "entente-operator-keda";
 const INVALID_ARGUMENT: i64 = 3;
 const NOT_FOUND: i64 = 5;
+const UNAVAILABLE: i64 = 14;
 
 /// What KEDA has to know: whom to trust, and where to ask.
 async fn binding(context: &TestContext) -> Result<Binding> {
@@ -36,7 +37,13 @@ async fn keda_is_sent_the_depth_and_woken_by_the_first_message() -> Result<()> {
         let spec = ask("GetMetricSpec", &context.namespace, &metadata("orders")).await?;
         println!("keda: the leader was found after {:?}", begin.elapsed());
         ensure!(spec["metricSpecs"] == json!([{"metricName": "messages", "targetSize": 20, "targetSizeFloat": 20}]), "{spec}");
-        let idle = ask("IsActive", &context.namespace, &metadata("orders")).await?;
+        // Until a node has answered for the queue, the answer is UNAVAILABLE, and KEDA asks again.
+        let answered = async || {
+            let answer = ask("IsActive", &context.namespace, &metadata("orders")).await?;
+            ensure!(answer["code"] != UNAVAILABLE, "{answer}");
+            Ok(Some(answer))
+        };
+        let (idle, _) = wait_for("the queue was read", seconds(30), answered).await?;
         ensure!(idle["result"] == false, "{idle}");
 
         // Two answers: nothing waits, and then, without being asked again, something does.
