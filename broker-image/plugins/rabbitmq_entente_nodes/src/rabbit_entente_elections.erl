@@ -32,7 +32,8 @@ handle_info(_Message, State) -> {noreply, State}.
 %% Members of queues on this node that follow nobody, by the tables in which Ra keeps who is what.
 leaderless() ->
     Followers = ets:select(ra_state, [{{'$1', follower, voter}, [], ['$1']}]),
-    [Name || Name <- Followers, ra_leaderboard:lookup_leader(Name) =:= undefined, ra_directory:uid_of(quorum_queues, Name) =/= undefined].
+    [Name || Name <- Followers, is_pid(whereis(Name)), ra_leaderboard:lookup_leader(Name) =:= undefined,
+             ra_directory:uid_of(quorum_queues, Name) =/= undefined].
 
 %% Those that have waited since the last look.
 -spec waiting([atom()], [atom()]) -> [atom()].
@@ -40,4 +41,5 @@ waiting(Before, Now) -> [Name || Name <- Now, lists:member(Name, Before)].
 
 elect(Name) ->
     logger:notice("~ts has no leader: an election is called", [Name]),
-    ra:trigger_election({Name, node()}).
+    %% The member may end, or be too slow to answer.
+    spawn(ra, trigger_election, [{Name, node()}]).
