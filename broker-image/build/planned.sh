@@ -57,6 +57,23 @@ is_safe_while_queues_come_and_go() {
   wait "$pid" && api 0 DELETE vhosts/passing && return "$status"
 }
 
+# half_declared NAME FUNCTION: leaves what a declaration leaves whose election and clean-up timed out. Node 0 has an empty member and node 2 has none;
+# Ra's FUNCTION is applied to that of node 1.
+half_declared() {
+  eval_on 0 "Name = rabbit_misc:r(<<\"failed\">>, queue, <<\"$1\">>), Nodes = lists:sort(rabbit_nodes:list_running()), [First, Second, _] = Nodes,
+    New = amqqueue:new(Name, {failed_$1, First}, true, false, none, [], <<\"failed\">>, #{user => <<\"test\">>}, rabbit_quorum_queue),
+    Uids = maps:from_list([{Node, ra:new_uid(<<\"failed\">>)} || Node <- Nodes]),
+    {created, _} = rabbit_amqqueue:internal_declare(amqqueue:set_type_state(New, #{nodes => Uids}), false),
+    Start = fun(Node) ->
+      Uid = maps:get(Node, Uids),
+      ok = ra:start_server(quorum_queues, #{id => {failed_$1, Node}, uid => Uid, cluster_name => failed_$1, log_init_args => #{uid => Uid},
+        initial_members => [{failed_$1, Member} || Member <- Nodes], machine => {module, rabbit_fifo, #{name => failed_$1, queue_resource => Name}}})
+    end,
+    Start(Second), ok = ra:$2(quorum_queues, {failed_$1, Second}), Start(First), ra:trigger_election({failed_$1, First})."
+}
+of_failed() { api 0 GET entente/members | jq -e "[.queues[] | select(.vhost == \"failed\")] | $1" >/dev/null; }
+look_for_failed() { eval_on 0 'rabbit_entente_failed_declarations ! look.' >/dev/null && of_failed "$1"; }
+
 part_planned() {
   local n
   cluster
@@ -69,6 +86,11 @@ part_planned() {
   check "an empty queue says so" until_true 5 stands 1 '.q0[2:5] == [0, 0, 0]'
   check "the weakest queue is told alone" until_true 5 tells_weakest
   check "queues that come and go are not weak" is_safe_while_queues_come_and_go
+  api 0 PUT vhosts/failed '{}' >/dev/null
+  check "a declaration leaves one member" half_declared alone force_delete_server
+  check "another leaves one that runs and one that is stopped" half_declared stopped stop_server
+  check "the first queue is deleted, and the second elects a leader" until_true 20 look_for_failed 'map([.name, .leader != null]) == [["stopped", true]]'
+  api 0 DELETE vhosts/failed >/dev/null
   check "what is unchanged is left out, by any node" until_true 5 is_unchanged
   check "a message is sent" publish_to_q0
   check "its count is a change" until_true 5 since_known '.queues.plan.q0[1][2] == 1'
