@@ -21,10 +21,11 @@ use k8s_openapi::api::core::v1::Pod;
 /// Time without an answer after which a node is removed from the Service. A busy node answers within milliseconds,
 /// and a node that pauses for garbage collection within tenths of a second.
 pub const MIN_SILENCE: Duration = Duration::from_millis(700);
-/// Factor for the time limit on slow machines. If even the quickest node answers slowly, all nodes lack processor
-/// time, and a node without an answer need not be down. The time limit is then this factor times the quickest node's
-/// recent response time.
-const SLOWNESS_FACTOR: u32 = 10;
+/// Time without an answer after which even an overloaded node is removed. The other nodes give it up about then.
+const MAX_SILENCE: Duration = Duration::from_secs(15);
+/// The time limit of a slow node is this factor times its slowest recent answer. A node that lacks processor time answers
+/// most probes quickly, and then none for seconds.
+const SLOWNESS_FACTOR: u32 = 20;
 /// Time without an answer after which a node does not count for the majority.
 const MAJORITY_SILENCE: Duration = Duration::from_millis(500);
 /// Shortest and longest timeout of a probe. In between, the timeout is `TIMEOUT_FACTOR` times the node's recent
@@ -63,8 +64,10 @@ pub struct ProbeHistory {
     refusals: u32,
     /// Time since the last answer, or since the first probe.
     silent_for: Duration,
-    /// Longest recent response time. Decreases slowly with each quicker answer.
+    /// Longest recent duration of a probe, answered or not. Halves within five quicker ones.
     response_time: Duration,
+    /// Longest recent time for an answer. Halves within 90 quicker ones, which take 18 s.
+    slowest_answer: Duration,
 }
 
 impl ProbeHistory {
@@ -75,7 +78,8 @@ impl ProbeHistory {
         let response_time = took.max(self.response_time * 7 / 8);
         match beat {
             ProbeResult::Answered => {
-                Self { answers: self.answers.saturating_add(1), refusals: 0, silent_for: Duration::ZERO, response_time }
+                let (answers, slowest_answer) = (self.answers.saturating_add(1), took.max(self.slowest_answer * 127 / 128));
+                Self { answers, refusals: 0, silent_for: Duration::ZERO, response_time, slowest_answer }
             }
             ProbeResult::Refused => Self { answers: 0, refusals: self.refusals.saturating_add(1), response_time, ..self },
             ProbeResult::NoAnswer => Self { answers: 0, refusals: 0, response_time, ..self },
@@ -90,7 +94,7 @@ impl ProbeHistory {
 
     /// Returns the timeout of the next probe.
     pub fn timeout(&self) -> Duration {
-        (self.response_time * TIMEOUT_FACTOR).clamp(*PROBE_TIMEOUT.start(), *PROBE_TIMEOUT.end())
+        (self.response_time.max(self.slowest_answer) * TIMEOUT_FACTOR).clamp(*PROBE_TIMEOUT.start(), *PROBE_TIMEOUT.end())
     }
 
     /// Returns whether the node counts as down. `limit` is the allowed time without an answer.
@@ -112,6 +116,8 @@ pub struct Node<'a> {
     pub ready: bool,
     /// Whether the client Service selects the pod by its label.
     pub labelled: bool,
+    /// Whether the status of its Broker says that the nodes answer slowly.
+    pub is_overloaded: bool,
     pub probe_history: ProbeHistory,
 }
 
@@ -138,15 +144,20 @@ pub fn majority_answers(declared: i32, nodes: &[Node<'_>]) -> bool {
     size > 1 && answering > size / 2
 }
 
-/// Returns the time without an answer after which a node counts as down.
-fn silence_limit(nodes: &[Node<'_>]) -> Duration {
-    let quickest = nodes.iter().filter(|node| node.probe_history.answers > 0).map(|node| node.probe_history.response_time).min();
-    quickest.map_or(MIN_SILENCE, |response_time| MIN_SILENCE.max(response_time * SLOWNESS_FACTOR))
+/// Returns the time without an answer after which a node counts as down. It is longer if this node was slow lately, or all
+/// the others were.
+fn silence_limit(node: &Node<'_>, nodes: &[Node<'_>]) -> Duration {
+    if node.is_overloaded {
+        return MAX_SILENCE;
+    }
+    let answering = nodes.iter().map(|node| node.probe_history).filter(|history| history.answers > 0);
+    let quickest = answering.map(|history| history.slowest_answer.max(history.response_time)).min().unwrap_or_default();
+    (node.probe_history.slowest_answer.max(quickest) * SLOWNESS_FACTOR).clamp(MIN_SILENCE, MAX_SILENCE)
 }
 
-/// Returns whether a node counts as down, compared with how quickly the other nodes answer.
+/// Returns whether a node counts as down, by how quickly it and the other nodes have answered lately.
 pub fn is_down(node: &Node<'_>, nodes: &[Node<'_>]) -> bool {
-    node.probe_history.is_down_after(silence_limit(nodes))
+    node.probe_history.is_down_after(silence_limit(node, nodes))
 }
 
 /// Returns the labels to change. `declared` is the declared number of nodes, which may be smaller than the existing
@@ -169,14 +180,15 @@ mod tests {
     use super::*;
 
     const QUICK: Duration = Duration::from_millis(5);
-    const WELL: ProbeHistory = ProbeHistory { answers: 9, refusals: 0, silent_for: Duration::ZERO, response_time: QUICK };
+    const WELL: ProbeHistory =
+        ProbeHistory { answers: 9, refusals: 0, silent_for: Duration::ZERO, response_time: QUICK, slowest_answer: QUICK };
 
     fn unanswered(millis: u64) -> ProbeHistory {
         WELL.without_answer_for(Duration::from_millis(millis))
     }
 
     fn node(pod: &str, labelled: bool, pulse: ProbeHistory) -> Node<'_> {
-        Node { pod, ready: true, labelled, probe_history: pulse }
+        Node { pod, ready: true, labelled, is_overloaded: false, probe_history: pulse }
     }
 
     fn changed_labels(nodes: &[Node<'_>]) -> Vec<(String, bool)> {
@@ -215,15 +227,47 @@ mod tests {
         let with = |others: ProbeHistory, millis| {
             changed_labels(&[node("a", true, others), node("b", true, unanswered(millis)), node("c", true, others)])
         };
-        assert!(with(took(400), 3_999).is_empty());
-        assert_eq!(with(took(400), 4_000).len(), 1);
+        assert!(with(took(400), 7_999).is_empty());
+        assert_eq!(with(took(400), 8_000).len(), 1);
         let mut again = took(400);
-        for _ in 0..20 {
+        for _ in 0..320 {
             again = again.with_result(ProbeResult::Answered, QUICK);
         }
-        assert_eq!(with(again, 700).len(), 1, "what was is forgotten");
+        assert_eq!(with(again, 700).len(), 1, "a minute later it is forgotten");
         let late = took(400).without_answer_for(Duration::from_millis(500));
         assert!(with(late, 9_000).is_empty(), "no majority is prompt");
+    }
+
+    /// Seen: under overload the nodes were slow by turns, and answered within milliseconds in between.
+    #[test]
+    fn a_node_that_was_slow_seconds_ago_has_more_time() {
+        let slow = WELL.with_result(ProbeResult::Answered, Duration::from_millis(300));
+        let lately = (0..25).fold(slow, |history, _| history.with_result(ProbeResult::Answered, QUICK));
+        let with = |pulse| changed_labels(&[node("a", true, WELL), node("b", true, pulse), node("c", true, WELL)]);
+        assert!(with(lately.without_answer_for(Duration::from_secs(4))).is_empty());
+        assert_eq!(with(lately.without_answer_for(Duration::from_secs(5))).len(), 1);
+        let beside = [node("a", true, lately), node("b", true, unanswered(700)), node("c", true, WELL)];
+        assert_eq!(changed_labels(&beside).len(), 1, "one slow node does not excuse another");
+    }
+
+    #[test]
+    fn probes_without_an_answer_give_no_more_time() {
+        let silent = WELL.with_result(ProbeResult::NoAnswer, Duration::from_millis(300)).without_answer_for(MIN_SILENCE);
+        assert_eq!(changed_labels(&[node("a", true, WELL), node("b", true, silent), node("c", true, WELL)]).len(), 1);
+    }
+
+    #[test]
+    fn an_overloaded_node_leaves_only_if_it_has_ended_or_the_others_give_it_up() {
+        let with = |pulse| {
+            changed_labels(&[
+                node("a", true, WELL),
+                Node { is_overloaded: true, ..node("b", true, pulse) },
+                node("c", true, WELL),
+            ])
+        };
+        assert!(with(unanswered(14_999)).is_empty());
+        assert_eq!(with(unanswered(15_000)).len(), 1);
+        assert_eq!(with(WELL.with_result(ProbeResult::Refused, QUICK).with_result(ProbeResult::Refused, QUICK)).len(), 1);
     }
 
     #[test]
