@@ -69,8 +69,7 @@ fn first_write(text: &str, user: &str, resource: &str, object: &str) -> Option<T
     let events = text.lines().filter_map(|line| serde_json::from_str::<Value>(line).ok());
     let matches = |event: &Value| {
         let write = write_of(event);
-        let is_dry_run = event["requestURI"].as_str().is_some_and(|uri| uri.contains("dryRun"));
-        event["user"]["username"] == user && !is_dry_run && write.resource == resource && write.object == object
+        is_write_by(event, user) && write.resource == resource && write.object == object
     };
     events.filter(matches).find_map(|event| event["requestReceivedTimestamp"].as_str()?.parse().ok())
 }
@@ -79,10 +78,15 @@ fn writes(text: &str, user: &str) -> Vec<Write> {
     // The last line may be incomplete.
     let events = text.lines().filter_map(|line| serde_json::from_str::<Value>(line).ok());
     events
-        .filter(|event| event["user"]["username"] == user)
+        .filter(|event| is_write_by(event, user))
         .map(|event| write_of(&event))
         .filter(|write| write.resource != "leases")
         .collect()
+}
+
+/// A dry run is logged like a write, and changes nothing.
+fn is_write_by(event: &Value, user: &str) -> bool {
+    event["user"]["username"] == user && !event["requestURI"].as_str().is_some_and(|uri| uri.contains("dryRun"))
 }
 
 fn write_of(event: &Value) -> Write {
@@ -117,9 +121,10 @@ mod tests {
     }
 
     #[test]
-    fn writes_of_one_user_without_leases() {
+    fn writes_of_one_user_without_leases_and_dry_runs() {
         let text = r#"{"verb":"patch","user":{"username":"op"},"objectRef":{"resource":"queues","subresource":"status","namespace":"a","name":"q"}}
 {"verb":"update","user":{"username":"op"},"objectRef":{"resource":"leases","namespace":"a","name":"l"}}
+{"verb":"patch","requestURI":"/scale?dryRun=All","user":{"username":"op"},"objectRef":{"resource":"deployments"}}
 {"verb":"update","user":{"username":"kubelet"},"objectRef":{"resource":"pods","namespace":"a","name":"p"}}
 {"verb":"upd"#;
         let found: Vec<String> = writes(text, "op").iter().map(ToString::to_string).collect();
