@@ -36,6 +36,7 @@ use tokio::sync::watch;
 use tokio::task::JoinSet;
 use tokio::time::{MissedTickBehavior, interval};
 
+use conflicting_hpa::HpaTargetsByNamespace;
 use depths::{DepthReaders, Depths};
 use pod_deletion_cost::PodDeletionCost;
 use scaled_object::{ConfigCache, ScaledObject};
@@ -78,7 +79,7 @@ impl Autoscaler {
         let (mut virtual_hosts, mut resync_at) = (BTreeSet::new(), Instant::now());
         let mut readers = DepthReaders::new(Arc::clone(&self.shared), self.cluster_domain.clone());
         let mut scalers: HashMap<String, RunningScaler> = HashMap::new();
-        let mut configs = ConfigCache::default();
+        let (mut configs, mut hpa_targets) = (ConfigCache::default(), HpaTargetsByNamespace::default());
         let mut ticks = interval(SYNC_INTERVAL);
         ticks.set_missed_tick_behavior(MissedTickBehavior::Delay);
         loop {
@@ -91,12 +92,13 @@ impl Autoscaler {
                 self.clear_statuses(&uids);
                 configs.retain(&uids);
                 scalers.retain(|uid, _| uids.contains(uid.as_str()));
+                hpa_targets.forget_unused();
                 virtual_hosts = objects.iter().map(|object| (object.broker_uid.clone(), object.virtual_host.clone())).collect();
             }
             readers.set_virtual_hosts(virtual_hosts.iter().cloned().chain(self.depths_on_demand.requested()));
             self.depths_on_demand.update(&readers);
             for object in objects.iter().flatten() {
-                self.run_scaler(object, &readers, &mut scalers);
+                self.run_scaler(object, &readers, &mut scalers, &mut hpa_targets);
             }
         }
     }
@@ -112,7 +114,13 @@ impl Autoscaler {
     }
 
     /// Starts the scaler of an object, or passes the changed object to the running one.
-    fn run_scaler(&self, object: &Arc<ScaledObject>, readers: &DepthReaders, scalers: &mut HashMap<String, RunningScaler>) {
+    fn run_scaler(
+        &self,
+        object: &Arc<ScaledObject>,
+        readers: &DepthReaders,
+        scalers: &mut HashMap<String, RunningScaler>,
+        hpa_targets: &mut HpaTargetsByNamespace,
+    ) {
         let Some(depths) = readers.depths(&object.broker_uid) else { return };
         if let Some(running) = scalers.get_mut(&object.uid)
             && running.task.try_join_next().is_none()
@@ -127,7 +135,7 @@ impl Autoscaler {
         }
         let (sender, receiver) = watch::channel(Arc::clone(object));
         let deletion_cost = PodDeletionCost::new(Arc::clone(&self.shared), self.annotated_namespaces.covers(&object.namespace));
-        let scaler = Scaler::new(Arc::clone(&self.shared), receiver, depths, deletion_cost);
+        let scaler = Scaler::new(Arc::clone(&self.shared), receiver, depths, deletion_cost, hpa_targets.of(&object.namespace));
         scalers.insert(object.uid.clone(), RunningScaler { object: sender, task: JoinSet::from_iter([scaler.run()]) });
     }
 

@@ -3,6 +3,7 @@
 //! The operator reads and writes only `/scale`, of any kind, and only in the object's own namespace (invariant I3).
 
 use std::ops::Range;
+use std::sync::Arc;
 use std::time::{Duration, Instant};
 
 use entente_core::autoscaler::pod_deletion_cost::{COST, Candidate};
@@ -15,7 +16,7 @@ use kube::api::{Api, ApiResource, DynamicObject, GroupVersionKind, ListParams, P
 use kube::{Client, Resource, ResourceExt, discovery};
 use serde_json::json;
 
-use super::conflicting_hpa::ConflictingHpa;
+use super::conflicting_hpa::HpaTargets;
 use crate::k8s::client;
 
 /// Time between two reads of a target while its queue has messages or its replicas are changing.
@@ -77,7 +78,7 @@ pub struct ScaleTarget {
     namespace: String,
     reference: TargetRef,
     resource: Option<ApiResource>,
-    conflicting_hpa: ConflictingHpa,
+    hpa_targets: Arc<HpaTargets>,
     /// Since when there are fewer pods than requested.
     short_since: Option<Instant>,
     /// Whether a manifest sets zero replicas, with the resource version of the target for which this was found out.
@@ -86,16 +87,13 @@ pub struct ScaleTarget {
 
 impl ScaleTarget {
     /// Creates a client for the target. Sends no request yet.
-    pub fn new(client: Client, namespace: String, reference: TargetRef) -> Self {
-        Self {
-            client,
-            namespace,
-            reference,
-            resource: None,
-            conflicting_hpa: ConflictingHpa::default(),
-            short_since: None,
-            zero: None,
-        }
+    pub fn new(client: Client, namespace: String, reference: TargetRef, hpa_targets: Arc<HpaTargets>) -> Self {
+        Self { client, namespace, reference, resource: None, hpa_targets, short_since: None, zero: None }
+    }
+
+    /// Returns a client for another target in the same namespace.
+    pub fn other(&self, reference: TargetRef) -> Self {
+        Self::new(self.client.clone(), self.namespace.clone(), reference, Arc::clone(&self.hpa_targets))
     }
 
     fn text(&self) -> String {
@@ -110,7 +108,7 @@ impl ScaleTarget {
         let selector = status.selector.as_deref().filter(|selector| !selector.is_empty());
         let selector = selector.ok_or_else(|| ScaleError::NoSelector(self.text()))?;
         let pods = if requested == 0 && status.replicas == 0 { Vec::new() } else { self.pods(selector).await? };
-        let other_scaler = self.conflicting_hpa.exists(&self.client, &self.namespace, &self.reference).await;
+        let other_scaler = self.hpa_targets.contain(&self.client, &self.namespace, &self.reference).await;
         let present = count(Some(status.replicas));
         let short = present < requested;
         self.short_since = if short { self.short_since.or_else(|| Some(Instant::now())) } else { None };

@@ -9,6 +9,7 @@ use tokio::sync::watch;
 use tokio::time::sleep;
 
 use super::DepthsReceiver;
+use super::conflicting_hpa::HpaTargets;
 use super::pod_deletion_cost::PodDeletionCost;
 use super::scale_target::{ObservedTarget, ScaleError, ScaleTarget};
 use super::scaled_object::ScaledObject;
@@ -42,12 +43,13 @@ impl Scaler {
         object: watch::Receiver<Arc<ScaledObject>>,
         depths: DepthsReceiver,
         deletion_cost: PodDeletionCost,
+        hpa_targets: Arc<HpaTargets>,
     ) -> Self {
         let first = Arc::clone(&object.borrow());
         let memory = first.last_status.0.as_ref().and_then(|status| status.memory.as_deref());
         let state = State::resume(memory);
         Self {
-            target: scale_target(&shared, &first),
+            target: ScaleTarget::new(shared.client.clone(), first.namespace.clone(), first.target.clone(), hpa_targets),
             reporter: Reporter::new(Arc::clone(&shared), first.last_status.0.clone(), state.clone()),
             shared,
             object,
@@ -76,7 +78,7 @@ impl Scaler {
                     if object.target != target {
                         // The state describes the old workload and says nothing about the new one.
                         self.state = State::resume(None);
-                        self.target = scale_target(&self.shared, &object);
+                        self.target = self.target.other(object.target.clone());
                         self.observed = None;
                     }
                 }
@@ -161,8 +163,4 @@ impl Scaler {
 /// Returns whether consumers hold messages. Otherwise it does not matter which pods are deleted.
 fn has_unacknowledged(reading: &Reading) -> bool {
     matches!(reading, Reading::Observed(counts) if counts.unacknowledged > 0)
-}
-
-fn scale_target(shared: &SharedContext, object: &ScaledObject) -> ScaleTarget {
-    ScaleTarget::new(shared.client.clone(), object.namespace.clone(), object.target.clone())
 }
