@@ -9,11 +9,9 @@ use std::sync::Arc;
 use std::time::Duration;
 
 use entente_broker::admin::AdminError;
-use entente_core::client::diff::{Desired, diff};
 use entente_core::client::status::status;
 use entente_core::resource::Outcome;
 use entente_core::topology::user_names::serial_of;
-use entente_core::topology::virtual_host::owner_tag;
 use entente_crds::condition::reasons;
 use entente_crds::{Broker, Client};
 use jiff::Timestamp;
@@ -96,11 +94,8 @@ pub async fn delete_users(connections: &ConnectionPool, client: &Client, broker:
     connection.refresh_users().await?;
     let (namespace, name) = (client.namespace().unwrap_or_default(), client.name_any());
     let is_own = |user: &&String| serial_of(&namespace, &name, user).is_some();
-    let surplus = connection.users.inspect(|observed| observed.users.keys().filter(is_own).cloned().collect());
-    let desired = Desired { owner_tag: owner_tag(&connection.uid), surplus, ..Desired::default() };
-    // Without desired users there is no conflict. Users of another owner are left alone (invariant I2).
-    let actions = connection.users.inspect(|observed| diff(&desired, observed)).unwrap_or_default();
-    Ok(connection.execute_user_actions(&actions).await?)
+    let users = connection.users.inspect(|observed| observed.users.keys().filter(is_own).cloned().collect());
+    Ok(connection.delete_own_users(users).await?)
 }
 
 /// Tries to delete the users in the background, a limited number of times.

@@ -37,11 +37,13 @@ pub async fn reconcile(ctx: &OrphanController, broker: &Broker) -> anyhow::Resul
     let connection = ctx.connections.get(broker).await?;
     connection.adopt().await?;
     let virtual_hosts = connection.read(BrokerAdmin::virtual_hosts).await?;
+    // Without a Client nothing else reads the users.
+    let users_read = if connection.users.were_read() { Ok(()) } else { connection.refresh_users().await };
     let users = users::names(&connection);
     let namespaces = namespaces(&ctx.client).await?;
 
-    // End the access of deleted namespaces.
-    users::delete(&connection, users, &namespaces).await?;
+    // End the access of deleted namespaces. A user that stays keeps its own virtual host, and no other.
+    let users_deleted = users::delete(&connection, users, &namespaces).await;
 
     // Decide what to do with each orphan.
     let now = Timestamp::now();
@@ -52,11 +54,6 @@ pub async fn reconcile(ctx: &OrphanController, broker: &Broker) -> anyhow::Resul
     // Read the message counts of all orphans that stay, with one request.
     let stays = |(_, step): &(String, Step)| matches!(step, Step::Mark | Step::Keep(_));
     let counts = if steps.iter().any(stays) { connection.read(BrokerAdmin::read_queue_states).await? } else { None };
-
-    // Without a Client nothing else reads the users. The next reconcile finds those that the orphans' namespaces have left.
-    if steps.iter().any(stays) && !connection.users.were_read() {
-        connection.refresh_users().await?;
-    }
 
     // Execute the decisions.
     let (mut orphans, mut seemingly_vacant) = (Vec::new(), Vec::new());
@@ -79,7 +76,7 @@ pub async fn reconcile(ctx: &OrphanController, broker: &Broker) -> anyhow::Resul
                 orphans.push(orphan);
             }
             Step::Delete => {
-                is_deleting |= !delete_expired(&connection, &name).await?;
+                is_deleting |= !delete_expired(&ctx.client, &connection, &name).await?;
             }
         }
     }
@@ -89,12 +86,17 @@ pub async fn reconcile(ctx: &OrphanController, broker: &Broker) -> anyhow::Resul
 
     // Write the orphans, and what each namespace uses, to the status.
     status::write(&ctx.client, broker, orphans, status::namespace_uses(&connection, broker, &virtual_hosts)).await?;
+    users_read.and(users_deleted)?;
     Ok(next_step.into_iter().chain(is_deleting.then_some(DURING_DELETION)).min())
 }
 
 async fn namespaces(client: &Client) -> Result<BTreeSet<String>, kube::Error> {
     let all = Api::<Namespace>::all(client.clone()).list_metadata(&ListParams::default()).await?;
     Ok(all.iter().map(ResourceExt::name_any).collect())
+}
+
+async fn namespace_exists(client: &Client, name: &str) -> Result<bool, kube::Error> {
+    Ok(Api::<Namespace>::all(client.clone()).get_metadata_opt(name).await?.is_some())
 }
 
 /// Removes the mark of an orphan whose namespace exists again.
@@ -152,7 +154,7 @@ async fn delete_if_vacant(client: &Client, connection: &BrokerConnection, broker
     let delay = fresh_counts::count_delay(broker, &[QueueKind::Stream]);
     let observed = fresh_counts::read(connection, &virtual_host, None, |_| true, Some(delay)).await?;
     let is_vacant = observed.is_some_and(|observed| connection.users.inspect(|users| is_vacant(name, &observed, users)));
-    if !is_vacant || Api::<Namespace>::all(client.clone()).get_metadata_opt(name).await?.is_some() {
+    if !is_vacant || namespace_exists(client, name).await? {
         connection.forget_virtual_host(name);
         return Ok(false);
     }
@@ -164,7 +166,11 @@ async fn delete_if_vacant(client: &Client, connection: &BrokerConnection, broker
 }
 
 /// Deletes an orphan after `spec.orphanRetention`, or some of its queues. Returns whether the orphan is deleted.
-async fn delete_expired(connection: &BrokerConnection, name: &str) -> anyhow::Result<bool> {
+async fn delete_expired(client: &Client, connection: &BrokerConnection, name: &str) -> anyhow::Result<bool> {
+    // The orphans before this one may have taken minutes.
+    if namespace_exists(client, name).await? {
+        return Ok(false);
+    }
     let is_deleted = deletion::delete(connection, name).await?;
     if is_deleted {
         tracing::info!(

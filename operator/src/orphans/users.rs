@@ -5,9 +5,7 @@
 
 use std::collections::BTreeSet;
 
-use entente_core::client::diff::{Desired, diff};
 use entente_core::topology::user_names::owner_of;
-use entente_core::topology::virtual_host::owner_tag;
 use futures::future::join_all;
 
 use crate::rabbitmq::{BrokerConnection, BrokerError};
@@ -27,24 +25,24 @@ pub async fn delete(
     namespaces: &BTreeSet<String>,
 ) -> Result<(), BrokerError> {
     users.retain(|user| owner_of(user).is_some_and(|(namespace, ..)| !namespaces.contains(namespace)));
+    let mut outcome = Ok(());
     for some in users.chunks(AT_ONCE) {
         // A failure cancels none of the others: the connections of a deleted user must be closed.
-        join_all(some.iter().map(|user| delete_one(connection, user))).await.into_iter().collect::<Result<(), _>>()?;
+        for result in join_all(some.iter().map(|user| connection.delete_own_users(vec![user.clone()]))).await {
+            match result {
+                Err(error) if error.is_outage() => return Err(error),
+                result => outcome = outcome.and(result),
+            }
+        }
     }
-    Ok(())
-}
-
-async fn delete_one(connection: &BrokerConnection, user: &str) -> Result<(), BrokerError> {
-    let desired = Desired { owner_tag: owner_tag(&connection.uid), surplus: vec![user.to_owned()], ..Desired::default() };
-    // Without desired users there is no conflict. Users of another owner are left alone (invariant I2).
-    let actions = connection.users.inspect(|observed| diff(&desired, observed)).unwrap_or_default();
-    connection.execute_user_actions(&actions).await
+    outcome
 }
 
 #[cfg(test)]
 mod tests {
     use entente_core::client::password_hash::PasswordHash;
     use entente_core::client::users::UserAction;
+    use entente_core::topology::virtual_host::owner_tag;
 
     use super::*;
     use crate::rabbitmq::connection::tests::connection;

@@ -190,7 +190,7 @@ impl Observer {
         due.done(rest_after(begin).min(LONGEST_USERS_REST));
     }
 
-    /// Reads all users, once for all Clients. Without a Client the users are not read. Returns `false` after a failure.
+    /// Reads all users, once for all Clients. Leaves the first read to whoever needs the users. Returns `false` after a failure.
     async fn read_users(&self) -> bool {
         if !self.connection.users.were_read() {
             return true;

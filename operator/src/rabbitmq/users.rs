@@ -6,8 +6,10 @@ use std::sync::{Mutex, MutexGuard, PoisonError};
 use std::time::{Duration, Instant};
 
 use entente_broker::users::UserAdmin;
+use entente_core::client::diff::{Desired, diff};
 use entente_core::client::users::{ObservedUsers, UserAction};
 use entente_core::topology::user_names::owner_of;
+use entente_core::topology::virtual_host::owner_tag;
 
 use super::connection::{BrokerConnection, BrokerError};
 
@@ -41,7 +43,7 @@ impl UserCache {
         self.state.lock().unwrap_or_else(PoisonError::into_inner)
     }
 
-    /// Returns whether the users were ever read. They are read only if a Client exists.
+    /// Returns whether the users were ever read.
     pub fn were_read(&self) -> bool {
         self.state().observed.is_some()
     }
@@ -152,6 +154,14 @@ impl BrokerConnection {
         for (namespace, name) in owners {
             self.requeuer.requeue_client(namespace, name);
         }
+    }
+
+    /// Deletes users and closes their connections. Users of another owner are left alone (invariant I2).
+    pub async fn delete_own_users(&self, users: Vec<String>) -> Result<(), BrokerError> {
+        let desired = Desired { owner_tag: owner_tag(&self.uid), surplus: users, ..Desired::default() };
+        // Without desired users there is no conflict.
+        let actions = self.users.inspect(|observed| diff(&desired, observed)).unwrap_or_default();
+        self.execute_user_actions(&actions).await
     }
 
     /// Executes actions one after another, and stops at the first failure. Each successful action is recorded in the
