@@ -5,7 +5,9 @@ use std::pin::pin;
 use std::sync::Arc;
 use std::time::Duration;
 
+use entente_core::conditions;
 use entente_core::resource::StatusResource;
+use entente_crds::condition::types;
 use futures::stream::{self, select};
 use futures::{Stream, StreamExt};
 use kube::Resource;
@@ -77,10 +79,12 @@ pub async fn run<R: Reconciler>(
     let all = all.map(|object| ObjectRef::from_obj(object.as_ref()));
     let mut changed = pin!(select(select(watched.updates(), requeue), all));
     let mut shutdown = pin!(shutdown);
-    let (mut queue, mut in_progress) = (WorkQueue::new(AT_ONCE_IN_NAMESPACE), JoinSet::new());
+    let find = |key: &Key| objects.get(&ObjectRef::new(&key.name).within(&key.namespace));
+    let is_urgent = |key: &Key| find(key).is_some_and(|object| is_awaited(object.as_ref()));
+    let (mut queue, mut in_progress) = (WorkQueue::new(AT_ONCE_IN_NAMESPACE, is_urgent), JoinSet::new());
     loop {
         while let Some(key) = queue.take(Instant::now()) {
-            match objects.get(&ObjectRef::new(&key.name).within(&key.namespace)) {
+            match find(&key) {
                 Some(object) => {
                     let reconciler = Arc::clone(&reconciler);
                     in_progress.spawn(async move { (key, measured_reconcile(object, reconciler).await) });
@@ -103,6 +107,13 @@ pub async fn run<R: Reconciler>(
     while let Some(ended) = in_progress.join_next().await {
         unless_cancelled(ended);
     }
+}
+
+/// Returns whether somebody may wait for an object: it is being deleted, or is not yet Ready as it is declared now.
+fn is_awaited<K: StatusResource>(object: &K) -> bool {
+    let ready = object.last_status().and_then(|status| conditions::get(K::conditions(status), types::READY));
+    let is_ready = ready.is_some_and(|ready| ready.status == "True" && ready.observed_generation == object.meta().generation);
+    !is_ready || object.meta().deletion_timestamp.is_some()
 }
 
 /// Returns the result of a task; `None` if the runtime shuts down. A panic ends the controller, and so the operator.
