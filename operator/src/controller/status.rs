@@ -28,7 +28,8 @@ pub struct LastStatuses<K: StatusResource>(Mutex<HashMap<String, LastStatus<K>>>
 struct LastStatus<K: StatusResource> {
     /// The resource version of the object that the status was computed from.
     computed_from: String,
-    status: K::Status,
+    /// Boxed, since the map keeps its size after a burst.
+    status: Box<K::Status>,
 }
 
 impl<K: StatusResource> Default for LastStatuses<K> {
@@ -46,7 +47,7 @@ impl<K: StatusResource> LastStatuses<K> {
             && let Some(last) = statuses.get(&uid)
         {
             if last.computed_from == version {
-                object.set_last_status(Some(last.status.clone()));
+                object.set_last_status(Some(K::Status::clone(&last.status)));
             } else if is_later(&version, &last.computed_from) {
                 // The watch has brought the status. With thousands of objects, a second copy of each status would take most
                 // of the memory.
@@ -58,7 +59,7 @@ impl<K: StatusResource> LastStatuses<K> {
 
     fn record(&self, object: &K, status: &K::Status) {
         if let (Some(uid), Some(computed_from)) = (object.uid(), object.resource_version()) {
-            let last = LastStatus { computed_from, status: status.clone() };
+            let last = LastStatus { computed_from, status: Box::new(status.clone()) };
             self.0.lock().unwrap_or_else(PoisonError::into_inner).insert(uid, last);
         }
     }
