@@ -1,7 +1,8 @@
 %% Repairs quorum queues whose declaration has failed half-way: starts members that were stopped, or deletes the queue, so that it can be declared again.
 %%
 %% If a new queue elects no leader in time, RabbitMQ deletes its members. On overloaded nodes that can time out, too. The name then stays, with too few
-%% members for an election, for ever. Such a queue has never accepted a message: even a leader's first entry is in no log.
+%% members for an election, for ever. Such a queue has never accepted a message: even a leader's first entry is in no log. Or the other members elect a
+%% leader after all, and the queue lacks the one that was stopped.
 -module(rabbit_entente_failed_declarations).
 -behaviour(gen_server).
 
@@ -25,10 +26,10 @@ handle_call(_Request, _From, State) -> {reply, {error, unknown}, State}.
 
 handle_cast(_Request, State) -> {noreply, State}.
 
-%% The state is the members that had neither a leader nor an entry at the last look.
+%% The state is the members that were stopped, or had neither a leader nor an entry, at the last look.
 handle_info(look, Before) ->
     %% Ra's tables are missing while the node starts or stops.
-    Now = try unformed() catch _:_ -> [] end,
+    Now = try unformed() ++ stopped() catch _:_ -> [] end,
     Waiting = rabbit_entente_elections:waiting(Before, Now),
     %% One after another: a second deletion that overlaps the first could hit the queue that was declared again.
     [try repair(Queue) catch _:_ -> ok end
@@ -40,6 +41,9 @@ handle_info(_Message, State) -> {noreply, State}.
 unformed() ->
     Leaderless = ets:select(ra_state, [{{'$1', State, '_'}, [], ['$1']} || State <- [pre_vote, candidate]]),
     [Process || Process <- Leaderless, member(Process) =:= empty].
+
+stopped() ->
+    [Process || {_, Process, Nodes} <- rabbit_entente_catalog:quorum(), whereis(Process) =:= undefined, lists:member(node(), Nodes), member(Process) =:= stopped].
 
 repair({Name, Process, Nodes}) ->
     Answers = erpc:multicall(Nodes, ?MODULE, member, [Process], ?TIMEOUT),
