@@ -26,6 +26,10 @@ takes_over() { [ "$(call_from "$1" "$2")" = "$3" ]; }
 
 # Nothing of these queues is published before a minute is over, unless it is asked for.
 tick_seldom() { eval_on "$1" 'application:set_env(rabbitmq_entente_nodes, adaptive_ticks, false), application:set_env(rabbit, quorum_tick_interval, 60000).' >/dev/null; }
+# collects_every QUEUES MILLISECONDS: whether this RabbitMQ's collectors take the interval for so many queues.
+collects_every() {
+  [ "$(eval_on 0 "rabbit_entente_statistics:adapt($1), [element(3, sys:get_state(rabbit_mgmt_metrics_collector:name(T))) || T <- [queue_metrics, queue_coarse_metrics]] =:= [$2, $2].")" = true ]
+}
 publish_to_q0() { api 0 POST exchanges/plan/amq.default/publish '{"properties": {}, "routing_key": "q0", "payload": "m", "payload_encoding": "string"}' | jq -e .routed >/dev/null; }
 stands() { api "$1" GET entente/queues | jq -e ".queues.plan | $2" >/dev/null; }
 routed() { api 0 POST exchanges/plan/amq.default/publish '{"properties": {}, "routing_key": "q1", "payload": "m", "payload_encoding": "string"}' | jq -e ".routed == $1" >/dev/null; }
@@ -73,6 +77,7 @@ half_declared() {
 }
 of_failed() { api 0 GET entente/members | jq -e "[.queues[] | select(.vhost == \"failed\")] | $1" >/dev/null; }
 look_for_failed() { eval_on 0 'rabbit_entente_failed_declarations ! look.' >/dev/null && of_failed "$1"; }
+stop_member() { eval_on "$1" "ok = ra:stop_server(quorum_queues, {$2, node()})."; }
 
 part_planned() {
   local n
@@ -82,6 +87,8 @@ part_planned() {
   for n in 0 1 2 3 4 5; do api 0 PUT "queues/plan/q$n" '{"durable": true, "arguments": {"x-queue-type": "quorum"}}' >/dev/null; done
   for n in 0 1 2; do check "node $n tells how members stand" until_true 20 members_in_sync "$n"; done
   check "virtual hosts are listed with their tags" until_true 5 told_all
+  check "statistics of many queues are collected less often" until_true 5 collects_every 2000 20000
+  check "and those of few as before" until_true 5 collects_every 6 5000
   check "a virtual host is told whole" until_true 5 told_whole
   check "an empty queue says so" until_true 5 stands 1 '.q0[2:5] == [0, 0, 0]'
   check "the weakest queue is told alone" until_true 5 tells_weakest
@@ -90,6 +97,8 @@ part_planned() {
   check "a declaration leaves one member" half_declared alone force_delete_server
   check "another leaves one that runs and one that is stopped" half_declared stopped stop_server
   check "the first queue is deleted, and the second elects a leader" until_true 20 look_for_failed 'map([.name, .leader != null]) == [["stopped", true]]'
+  check "a member of a queue with a leader is stopped" stop_member 0 failed_stopped
+  check "it is started again" until_true 20 look_for_failed '[.[].members[] | select(.votes)] | length == 2'
   api 0 DELETE vhosts/failed >/dev/null
   check "what is unchanged is left out, by any node" until_true 5 is_unchanged
   check "a message is sent" publish_to_q0

@@ -41,7 +41,10 @@ handle_info(_Message, State) -> {noreply, State}.
 %% Sets what queues take from now on, unless somebody has declared an interval.
 adapt() ->
     case application:get_env(rabbitmq_entente_nodes, adaptive_ticks, true) of
-        true -> application:set_env(rabbit, quorum_tick_interval, interval(rabbit_amqqueue:count()));
+        true ->
+            Queues = rabbit_amqqueue:count(),
+            application:set_env(rabbit, quorum_tick_interval, interval(Queues)),
+            rabbit_entente_statistics:adapt(Queues);
         false -> ok
     end.
 
