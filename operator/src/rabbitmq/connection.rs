@@ -14,6 +14,7 @@ use super::access_refusals::AccessRefusals;
 use super::batched_reads::BatchedReads;
 use super::client_features::ClientFeatures;
 use super::requeue::Requeuer;
+use super::slow_declarations::SlowDeclarations;
 use super::stale_counts::StaleCounts;
 use super::users::UserCache;
 use super::virtual_host::VirtualHostCache;
@@ -67,6 +68,7 @@ pub struct BrokerConnection {
     pub(super) requeuer: Requeuer,
     pub(super) stale_counts: Mutex<StaleCounts>,
     pub(super) batched_reads: BatchedReads,
+    pub(super) slow_declarations: SlowDeclarations,
     /// Observed users. They are read only where a Client needs them.
     pub users: UserCache,
     /// Refused access of Clients' users, for the Clients.
@@ -118,6 +120,7 @@ impl BrokerConnection {
             requeuer,
             stale_counts: Mutex::default(),
             batched_reads: BatchedReads::default(),
+            slow_declarations: SlowDeclarations::default(),
             users: UserCache::default(),
             access_refusals: AccessRefusals::default(),
             client_features: ClientFeatures::default(),

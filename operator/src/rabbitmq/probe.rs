@@ -57,7 +57,13 @@ impl ConnectionProbe {
             .into_iter()
             .map(|entente_broker::admin::Node { name, running, alarms, .. }| ObservedNode { name, running, alarms })
             .collect();
-        Ok(ObservedCluster { nodes, version: overview.version, response_time: begin.elapsed(), memory_percent })
+        Ok(ObservedCluster {
+            nodes,
+            version: overview.version,
+            response_time: begin.elapsed(),
+            declares_slowly: connection.slow_declarations.are_recent(Instant::now()),
+            memory_percent,
+        })
     }
 
     fn is_due(&self, uid: String) -> bool {

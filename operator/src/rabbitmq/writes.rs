@@ -1,6 +1,6 @@
 //! Writes to a broker: plans for virtual hosts, and actions on users.
 
-use std::time::Duration;
+use std::time::{Duration, Instant};
 
 use entente_broker::admin::AdminError;
 use entente_broker::users::UserAdmin;
@@ -82,7 +82,11 @@ impl BrokerConnection {
         // Neither semaphore is ever closed. If one were, writing without a limit would still be right.
         let _permit_of_virtual_host = virtual_host.writes.acquire().await.ok();
         let _permit_of_broker = self.writes.acquire().await.ok();
+        let begin = Instant::now();
         let mut result = self.call("write", |admin| admin.execute(&virtual_host.name, action)).await;
+        if matches!(action, Action::DeclareQueue(_)) {
+            self.slow_declarations.record(begin, Instant::now());
+        }
         if matches!(result, Err(BrokerError::Admin(AdminError::Unauthorized))) {
             // RabbitMQ gives the same answer to a user without permissions in this one virtual host. Either the creation of the
             // virtual host was interrupted, or the permissions were taken away.

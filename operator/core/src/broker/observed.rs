@@ -16,6 +16,8 @@ pub struct ObservedCluster {
     pub nodes: Vec<ObservedNode>,
     pub version: String,
     pub response_time: Duration,
+    /// Whether the declaration of a queue took seconds a moment ago.
+    pub declares_slowly: bool,
     /// Memory in use on the fullest node, in percent of the amount at which publishers are blocked.
     pub memory_percent: Option<u64>,
 }

@@ -119,6 +119,7 @@ impl World {
             version: "4.3.6".into(),
             memory_percent: None,
             response_time: std::time::Duration::ZERO,
+            declares_slowly: false,
         };
         let members = self.members();
         let queue_states = QueueStates::new(&members, &members);

@@ -32,6 +32,7 @@ fn observed(running: [bool; 3]) -> ObservedCluster {
         version: "4.3.6".into(),
         memory_percent: None,
         response_time: std::time::Duration::ZERO,
+        declares_slowly: false,
     }
 }
 

@@ -36,6 +36,7 @@ fn observed(ordinals: std::ops::Range<i32>) -> ObservedCluster {
         version: "4.3.6".into(),
         memory_percent: None,
         response_time: std::time::Duration::ZERO,
+        declares_slowly: false,
     }
 }
 

@@ -158,6 +158,7 @@ impl World {
             version: "4.3.6".into(),
             memory_percent: None,
             response_time: std::time::Duration::ZERO,
+            declares_slowly: false,
         };
         let member = |number: usize| Member {
             node: name(number),

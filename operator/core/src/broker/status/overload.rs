@@ -32,13 +32,15 @@ pub fn answers_slowly(all: &[Condition]) -> bool {
 }
 
 pub(super) fn write(all: &mut Vec<Condition>, cluster: &ObservedCluster, generation: Option<i64>, now: Timestamp) {
-    let is_slow = cluster.response_time >= SLOW || (answers_slowly(all) && cluster.response_time > QUICK);
+    // A declaration also waits for a node that is down.
+    let declares_slowly = cluster.declares_slowly && cluster.nodes.iter().all(|node| node.running);
+    let is_slow = declares_slowly || cluster.response_time >= SLOW || (answers_slowly(all) && cluster.response_time > QUICK);
     let was_full = has_reason(all, MEMORY_LOW);
     let is_full = cluster.memory_percent.map_or(was_full, |percent| percent >= FULL || (was_full && percent > ROOMY));
     let (reason, message) = if is_slow {
         (
             SLOW_ANSWERS,
-            "the nodes take seconds for the simplest question: give them more processor time (spec.resources), or slow down who sends most",
+            "the nodes take seconds for simple requests: give them more processor time (spec.resources), or slow down who sends most",
         )
     } else if is_full {
         (

@@ -39,6 +39,7 @@ fn observed(running: &[bool]) -> ObservedCluster {
         version: "4.3.6".into(),
         memory_percent: None,
         response_time: std::time::Duration::ZERO,
+        declares_slowly: false,
     }
 }
 
@@ -397,6 +398,16 @@ fn slow_answers_set_a_condition_until_they_are_quick_again() {
     assert_eq!(condition_of(&between, OVERLOADED).0, "True");
     assert!(conditions::get(&answer(&between, 500).conditions, OVERLOADED).is_none());
     assert!(conditions::get(&answer(&before, 900).conditions, OVERLOADED).is_none());
+}
+
+/// Seen: with a tenth of the processors the probe was quick most of the time, while hundreds of Queues waited.
+#[test]
+fn slow_declarations_count_as_overload_while_all_nodes_run() {
+    let is_overloaded = |running: [bool; 3]| {
+        let observed = ObservedCluster { declares_slowly: true, ..observed(&running) };
+        answers_slowly(&next(&formed(), &spec(|_| {}), &view(&pods(&running), Answer::Answered(&observed)), at(20)).conditions)
+    };
+    assert!(is_overloaded([true; 3]) && !is_overloaded([true, true, false]));
 }
 
 #[test]
