@@ -77,6 +77,25 @@ half_declared() {
 }
 of_failed() { api 0 GET entente/members | jq -e "[.queues[] | select(.vhost == \"failed\")] | $1" >/dev/null; }
 look_for_failed() { eval_on 0 'rabbit_entente_failed_declarations ! look.' >/dev/null && of_failed "$1"; }
+declare_failed() { answers 201 "$ADMIN" PUT "queues/failed/$1" '{"durable": true, "arguments": {"x-queue-type": "quorum"}}'; }
+# Removes the name of a queue, and leaves its members.
+forget_failed() { eval_on 0 "rabbit_db_queue:delete(rabbit_misc:r(<<\"failed\">>, queue, <<\"$1\">>), normal)."; }
+look_everywhere() { eval_on 0 'rpc:abcast([node() | nodes()], rabbit_entente_failed_declarations, look).'; }
+look_and_declare() { look_everywhere && declare_failed "$1"; }
+has_member() { [ "$(eval_on 0 "is_pid(whereis($1)).")" = true ]; }
+publish_to_failed() {
+  api 0 POST exchanges/failed/amq.default/publish "$(jq -n --arg key "$1" '{properties: {}, routing_key: $key, payload: "m", payload_encoding: "string"}')" | jq -e .routed
+}
+strays() { declare_failed empty && declare_failed full && publish_to_failed full && forget_failed full && forget_failed empty; }
+# A queue at node 0 whose messages expire at once, on a node whose workers for dead letters have ended.
+expire_without_workers() {
+  declare_failed dead && answers 201 "$ADMIN" PUT queues/failed/expiring '{"durable": true, "arguments": {"x-queue-type": "quorum", "x-message-ttl": 1,
+    "x-queue-leader-locator": "client-local", "x-overflow": "reject-publish", "x-dead-letter-strategy": "at-least-once",
+    "x-dead-letter-exchange": "", "x-dead-letter-routing-key": "dead"}}' &&
+    eval_on 0 'leader = ets:lookup_element(ra_state, failed_expiring, 2), ok = supervisor:terminate_child(rabbit_sup, rabbit_fifo_dlx_sup).' &&
+    publish_to_failed expiring
+}
+has_dead_letter() { api 0 POST entente/messages '{"vhost": "failed", "queues": ["dead"]}' | jq -e '[.. | numbers] == [1]'; }
 stop_member() { eval_on "$1" "ok = ra:stop_server(quorum_queues, {$2, node()})."; }
 
 part_planned() {
@@ -99,6 +118,12 @@ part_planned() {
   check "the first queue is deleted, and the second elects a leader" until_true 20 look_for_failed 'map([.name, .leader != null]) == [["stopped", true]]'
   check "a member of a queue with a leader is stopped" stop_member 0 failed_stopped
   check "it is started again" until_true 20 look_for_failed '[.[].members[] | select(.votes)] | length == 2'
+  check "two queues lose their names, and keep their members" strays
+  check "the empty one can be declared again" until_true 30 look_and_declare empty
+  check "the members with a message stay" has_member failed_full
+  eval_on 0 '[ra:force_delete_server(quorum_queues, {failed_full, Node}) || Node <- rabbit_nodes:list_running()].' >/dev/null
+  check "a message expires after the workers for dead letters have ended" expire_without_workers
+  check "it arrives in the dead-letter queue" until_true 20 has_dead_letter
   api 0 DELETE vhosts/failed >/dev/null
   check "what is unchanged is left out, by any node" until_true 5 is_unchanged
   check "a message is sent" publish_to_q0

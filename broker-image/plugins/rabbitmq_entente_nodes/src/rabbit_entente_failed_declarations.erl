@@ -26,24 +26,29 @@ handle_call(_Request, _From, State) -> {reply, {error, unknown}, State}.
 
 handle_cast(_Request, State) -> {noreply, State}.
 
-%% The state is the members that were stopped, or had neither a leader nor an entry, at the last look.
+%% The state is the members that were stopped, belonged to no queue, or had neither a leader nor an entry at the last look.
 handle_info(look, Before) ->
-    %% Ra's tables are missing while the node starts or stops.
-    Now = try unformed() ++ stopped() catch _:_ -> [] end,
+    %% The tables are missing while the node starts or stops.
+    {Queues, Stray, Now} = try find() catch _:_ -> {[], [], []} end,
     Waiting = rabbit_entente_elections:waiting(Before, Now),
     %% One after another: a second deletion that overlaps the first could hit the queue that was declared again.
-    [try repair(Queue) catch _:_ -> ok end
-     || Waiting =/= [], {_, Process, _} = Queue <- rabbit_entente_catalog:quorum(), lists:member(Process, Waiting)],
+    [try repair(Queue) catch _:_ -> ok end || {_, Process, _} = Queue <- Queues, lists:member(Process, Waiting)],
+    [try rabbit_entente_stray_members:delete(Process) catch _:_ -> ok end || Process <- Stray, lists:member(Process, Waiting)],
     erlang:send_after(?EVERY, self(), look),
     {noreply, Now};
 handle_info(_Message, State) -> {noreply, State}.
+
+find() ->
+    Queues = rabbit_entente_catalog:quorum(),
+    Stray = rabbit_entente_stray_members:leaders(Queues),
+    {Queues, Stray, unformed() ++ stopped(Queues) ++ Stray}.
 
 unformed() ->
     Leaderless = ets:select(ra_state, [{{'$1', State, '_'}, [], ['$1']} || State <- [pre_vote, candidate]]),
     [Process || Process <- Leaderless, member(Process) =:= empty].
 
-stopped() ->
-    [Process || {_, Process, Nodes} <- rabbit_entente_catalog:quorum(), whereis(Process) =:= undefined, lists:member(node(), Nodes), member(Process) =:= stopped].
+stopped(Queues) ->
+    [Process || {_, Process, Nodes} <- Queues, whereis(Process) =:= undefined, lists:member(node(), Nodes), member(Process) =:= stopped].
 
 repair({Name, Process, Nodes}) ->
     Answers = erpc:multicall(Nodes, ?MODULE, member, [Process], ?TIMEOUT),
