@@ -107,6 +107,9 @@ async fn a_target_that_is_not_there_is_reported_and_found_later() -> Result<()> 
         ensure!(refused.contains("name a Deployment"), "{refused}");
         let patch = |name: &str| json!({"spec": {"scaling": {"targetRef": {"name": name}}}});
         consumers.queues.patch(WORK, patch("nobody")).await?;
+        // The status may still say that the first target was missing: the Queue is older than its Deployment.
+        let named = async || Ok(consumers.scaling_status().await?["target"] == "Deployment/nobody");
+        wait_until("the new target is reported", seconds(30), named).await?;
         let reported = consumers.wait_held_back("TargetNotFound").await?;
         ensure!(
             reported["lastDecision"]["message"].as_str().is_some_and(|text| text.contains("Deployment/nobody")),
