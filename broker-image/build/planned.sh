@@ -30,9 +30,13 @@ tick_seldom() { eval_on "$1" 'application:set_env(rabbitmq_entente_nodes, adapti
 collects_every() {
   [ "$(eval_on 0 "rabbit_entente_statistics:adapt($1), [element(3, sys:get_state(rabbit_mgmt_metrics_collector:name(T))) || T <- [queue_metrics, queue_coarse_metrics]] =:= [$2, $2].")" = true ]
 }
-publish_to_q0() { api 0 POST exchanges/plan/amq.default/publish '{"properties": {}, "routing_key": "q0", "payload": "m", "payload_encoding": "string"}' | jq -e .routed >/dev/null; }
+# is_routed VHOST QUEUE: publishes a message, and prints whether the queue has taken it.
+is_routed() {
+  api 0 POST "exchanges/$1/amq.default/publish" "$(jq -n --arg key "$2" '{properties: {}, routing_key: $key, payload: "m", payload_encoding: "string"}')" | jq .routed
+}
+publish_to_q0() { [ "$(is_routed plan q0)" = true ]; }
 stands() { api "$1" GET entente/queues | jq -e ".queues.plan | $2" >/dev/null; }
-routed() { api 0 POST exchanges/plan/amq.default/publish '{"properties": {}, "routing_key": "q1", "payload": "m", "payload_encoding": "string"}' | jq -e ".routed == $1" >/dev/null; }
+routed() { [ "$(is_routed plan q1)" = "$1" ]; }
 empty_q1() { api 0 DELETE queues/plan/q1/contents; }
 close_q1() { api 0 PUT policies/plan/entente.closed.q1 '{"pattern": "^q1$", "apply-to": "quorum_queues", "definition": {"max-length": 0, "overflow": "reject-publish"}}'; }
 told_whole() {
@@ -83,9 +87,7 @@ forget_failed() { eval_on 0 "rabbit_db_queue:delete(rabbit_misc:r(<<\"failed\">>
 look_everywhere() { eval_on 0 'rpc:abcast([node() | nodes()], rabbit_entente_failed_declarations, look).'; }
 look_and_declare() { look_everywhere && declare_failed "$1"; }
 has_member() { [ "$(eval_on 0 "is_pid(whereis($1)).")" = true ]; }
-publish_to_failed() {
-  api 0 POST exchanges/failed/amq.default/publish "$(jq -n --arg key "$1" '{properties: {}, routing_key: $key, payload: "m", payload_encoding: "string"}')" | jq -e .routed
-}
+publish_to_failed() { [ "$(is_routed failed "$1")" = true ]; }
 strays() { declare_failed empty && declare_failed full && publish_to_failed full && forget_failed full && forget_failed empty; }
 # A queue at node 0 whose messages expire at once, on a node whose workers for dead letters have ended.
 expire_without_workers() {

@@ -4,7 +4,7 @@
 %% and any node can answer the next request.
 -module(rabbit_entente_changes).
 
--export([since/1, local/0, digests/1]).
+-export([since/1, local/0, revision/0, digests/1]).
 
 -include_lib("rabbit_common/include/rabbit.hrl").
 
@@ -24,17 +24,21 @@ since(Known) ->
         %% Of the very states that are returned: those that were hashed a moment ago may differ.
         Returned = sum([digests([{Node, Name, Report} || Name := Report <- Of]) || Node := #{} = Of <- Reports]),
         IsComplete = not lists:member(unknown, maps:values(Reports)),
-        {ok, #{nodes => Nodes, revision => revision(Answers), queues => Queues,
+        {ok, #{nodes => Nodes, revision => common_revision(Answers), queues => Queues,
                digests => #{Host => maps:get(Host, Returned, 0) || IsComplete, Host <- Changed}}}
     else
         _ -> not_served
     end.
 
-%% The last entry of the metadata store's log that this node has applied, and its share of each digest.
+%% This node's revision, and its share of each digest.
 -spec local() -> {non_neg_integer() | null, digests()}.
 local() ->
-    Revision = maps:get(last_applied, ra:key_metrics({rabbit_khepri:get_ra_cluster_name(), node()}), null),
+    Revision = revision(),
     {Revision, digests([{node(), Name, Report} || {Name, Report} <- rabbit_entente_hosts:local()])}.
+
+%% The last entry of the metadata store's log that this node has applied.
+-spec revision() -> non_neg_integer() | null.
+revision() -> maps:get(last_applied, ra:key_metrics({rabbit_khepri:get_ra_cluster_name(), node()}), null).
 
 %% A digest is a sum, and so the same in any order.
 -spec digests([{node(), rabbit_types:r(queue), term()}]) -> digests().
@@ -45,7 +49,7 @@ digests(Reports) ->
 
 sum(Shares) -> lists:foldl(fun(Share, Sums) -> maps:merge_with(fun(_, One, Other) -> One + Other end, Share, Sums) end, #{}, Shares).
 
-revision(Answers) ->
+common_revision(Answers) ->
     case lists:usort([case Answer of {ok, {Revision, _}} -> Revision; _ -> null end || Answer <- Answers]) of
         [Same] -> Same;
         _ -> null

@@ -3,32 +3,16 @@
 %% The worker of a queue whose name is gone crashes over and over, until the supervisor of all workers on the node ends. RabbitMQ does not start that
 %% again. The queues that the node leads then keep their dead letters for ever, and others crash when they are elected here.
 -module(rabbit_entente_dead_letters).
--behaviour(gen_server).
 
--export([start_link/0]).
--export([init/1, handle_call/3, handle_cast/2, handle_info/2]).
+-export([start_link/0, look/1]).
 
 -define(EVERY, 1_000).
 -define(SUPERVISOR, rabbit_fifo_dlx_sup).
 
-start_link() -> gen_server:start_link({local, ?MODULE}, ?MODULE, [], []).
+start_link() -> rabbit_entente_periodic:start_link(?MODULE, ?EVERY).
 
-init([]) ->
-    erlang:send_after(?EVERY, self(), look),
-    {ok, []}.
-
-handle_call(_Request, _From, State) -> {reply, {error, unknown}, State}.
-
-handle_cast(_Request, State) -> {noreply, State}.
-
-%% The state is the queues whose worker is still to be started.
-handle_info(look, Before) ->
-    %% It fails while the node starts or stops.
-    Queues = try restart_supervisor(Before) catch _:_ -> Before end,
-    Left = [Queue || Queue <- Queues, try start_worker(Queue) catch _:_ -> later end =:= later],
-    erlang:send_after(?EVERY, self(), look),
-    {noreply, Left};
-handle_info(_Message, State) -> {noreply, State}.
+%% Returns the queues whose worker is still to be started.
+look(Before) -> [Queue || Queue <- restart_supervisor(Before), try start_worker(Queue) catch _:_ -> later end =:= later].
 
 restart_supervisor(Before) ->
     case whereis(?SUPERVISOR) =:= undefined andalso rabbit:is_running() of

@@ -4,25 +4,18 @@
 %% longer than a second. A candidate that gives up after that time only adds new requests, and hundreds of queues stay without a leader for minutes.
 -module(rabbit_entente_election_timeout).
 
--export([adapt/0, timeout/2]).
-
-%% Members take their time-out when they start: those that are there already with the node, so that it must be known before.
--rabbit_boot_step({?MODULE,
-                   [{description, "time-out of elections"},
-                    {mfa, {?MODULE, adapt, []}},
-                    {requires, core_initialized},
-                    {enables, recovery}]}).
+-export([adapt/1, timeout/2]).
 
 %% In milliseconds: RabbitMQ's own default, and what each queue adds.
 -define(LONGEST, 5_000).
 -define(EACH, 1).
 
 %% Ra takes the time-out from the interval of its failure detector. The detector has read that at its start, and keeps it.
--spec adapt() -> ok.
-adapt() ->
+-spec adapt(non_neg_integer()) -> ok.
+adapt(Queues) ->
     Configured = persistent_term:get(?MODULE, application:get_env(aten, poll_interval, ?LONGEST)),
     persistent_term:put(?MODULE, Configured),
-    application:set_env(aten, poll_interval, timeout(Configured, rabbit_amqqueue:count())).
+    application:set_env(aten, poll_interval, timeout(Configured, Queues)).
 
 -spec timeout(pos_integer(), non_neg_integer()) -> pos_integer().
 timeout(Configured, Queues) -> max(Configured, min(?LONGEST, ?EACH * Queues)).

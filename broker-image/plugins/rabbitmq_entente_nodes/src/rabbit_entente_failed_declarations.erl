@@ -4,10 +4,8 @@
 %% members for an election, for ever. Such a queue has never accepted a message: even a leader's first entry is in no log. Or the other members elect a
 %% leader after all, and the queue lacks the one that was stopped.
 -module(rabbit_entente_failed_declarations).
--behaviour(gen_server).
 
--export([start_link/0, member/1, has_failed/1]).
--export([init/1, handle_call/3, handle_cast/2, handle_info/2]).
+-export([start_link/0, look/1, member/1, has_failed/1]).
 
 %% A declaration that is under way is over before the next look.
 -define(EVERY, 30_000).
@@ -16,32 +14,18 @@
 %% `empty': it runs, and its log has no entry. `absent': nothing of it is on the node. `stopped': its files are there.
 -type member() :: empty | absent | stopped | may_have_data.
 
-start_link() -> gen_server:start_link({local, ?MODULE}, ?MODULE, [], []).
+start_link() -> rabbit_entente_periodic:start_link(?MODULE, ?EVERY).
 
-init([]) ->
-    erlang:send_after(?EVERY, self(), look),
-    {ok, []}.
-
-handle_call(_Request, _From, State) -> {reply, {error, unknown}, State}.
-
-handle_cast(_Request, State) -> {noreply, State}.
-
-%% The state is the members that were stopped, belonged to no queue, or had neither a leader nor an entry at the last look.
-handle_info(look, Before) ->
-    %% The tables are missing while the node starts or stops.
-    {Queues, Stray, Now} = try find() catch _:_ -> {[], [], []} end,
-    Waiting = rabbit_entente_elections:waiting(Before, Now),
+%% Returns the members that are stopped, belong to no queue, or have neither a leader nor an entry.
+look(Before) ->
+    Queues = rabbit_entente_catalog:quorum(),
+    Stray = rabbit_entente_stray_members:leaders(Queues),
+    Now = unformed() ++ stopped(Queues) ++ Stray,
+    Waiting = rabbit_entente_periodic:in_both(Before, Now),
     %% One after another: a second deletion that overlaps the first could hit the queue that was declared again.
     [try repair(Queue) catch _:_ -> ok end || {_, Process, _} = Queue <- Queues, lists:member(Process, Waiting)],
     [try rabbit_entente_stray_members:delete(Process) catch _:_ -> ok end || Process <- Stray, lists:member(Process, Waiting)],
-    erlang:send_after(?EVERY, self(), look),
-    {noreply, Now};
-handle_info(_Message, State) -> {noreply, State}.
-
-find() ->
-    Queues = rabbit_entente_catalog:quorum(),
-    Stray = rabbit_entente_stray_members:leaders(Queues),
-    {Queues, Stray, unformed() ++ stopped(Queues) ++ Stray}.
+    Now.
 
 unformed() ->
     Leaderless = ets:select(ra_state, [{{'$1', State, '_'}, [], ['$1']} || State <- [pre_vote, candidate]]),

@@ -9,4 +9,4 @@ init([]) ->
     {ok, {#{strategy => one_for_one, intensity => 5, period => 10},
           [#{id => Module, start => {Module, start_link, []}}
            || Module <- [rabbit_entente_activity, rabbit_entente_dead_letters, rabbit_entente_elections, rabbit_entente_events,
-                         rabbit_entente_failed_declarations, rabbit_entente_refusals, rabbit_entente_ticks, rabbit_entente_ticktime]]}}.
+                         rabbit_entente_failed_declarations, rabbit_entente_pace, rabbit_entente_refusals, rabbit_entente_ticktime]]}}.

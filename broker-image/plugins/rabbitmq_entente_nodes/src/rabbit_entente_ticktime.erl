@@ -4,32 +4,19 @@
 %% restart with another value every node would have the old one again, from those that were restarted later. Where nothing is
 %% configured nothing is done.
 -module(rabbit_entente_ticktime).
--behaviour(gen_server).
 
--export([start_link/0, due/2]).
--export([init/1, handle_call/3, handle_cast/2, handle_info/2]).
+-export([start_link/0, look/1, due/2]).
 
 -define(EVERY, 2_000).
 
-start_link() -> gen_server:start_link({local, ?MODULE}, ?MODULE, [], []).
+start_link() -> rabbit_entente_periodic:start_link(?MODULE, ?EVERY).
 
-init([]) ->
-    self() ! look,
-    {ok, undefined}.
-
-handle_call(_Request, _From, State) -> {reply, {error, unknown}, State}.
-
-handle_cast(_Request, State) -> {noreply, State}.
-
-handle_info(look, State) ->
+look(_) ->
     case due(application:get_env(kernel, net_ticktime), net_kernel:get_net_ticktime()) of
         none -> ok;
         %% Without a transition: nodes say something every second, whatever they would do at rest.
         Seconds -> net_kernel:set_net_ticktime(Seconds, 0)
-    end,
-    erlang:send_after(?EVERY, self(), look),
-    {noreply, State};
-handle_info(_Message, State) -> {noreply, State}.
+    end.
 
 %% What has to be set, in seconds.
 -spec due(Configured :: undefined | {ok, term()}, Current :: pos_integer() | {ongoing_change_to, pos_integer()} | ignored) ->
