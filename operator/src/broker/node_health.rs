@@ -10,7 +10,7 @@ use std::time::{Duration, Instant};
 
 use entente_broker::rabbitmq::NodeProbe;
 use entente_core::broker::serving::{Change, Node, ProbeHistory};
-use entente_core::broker::status::answers_slowly;
+use entente_core::broker::status::is_slow;
 use entente_core::broker::{metadata, names, observed, serving};
 use entente_core::resource::is_paused;
 use entente_crds::Broker;
@@ -112,8 +112,11 @@ impl NodeHealth {
                 brokers.iter().flat_map(|(_, pods)| pods.iter().filter_map(|pod| pod.uid())).collect();
             nodes.retain(|uid, _| existing.contains(uid));
             for node in nodes.values_mut() {
-                let Health { pulse, last_answer } = *lock(&node.health);
-                node.pulse = pulse.without_answer_for(last_answer.elapsed());
+                let mut health = lock(&node.health);
+                if !node.served {
+                    health.pulse = health.pulse.out_of_service_since(node.pulse);
+                }
+                node.pulse = health.pulse.without_answer_for(health.last_answer.elapsed());
             }
             let lost = join_all(brokers.iter().map(|(broker, pods)| self.update_service(broker, pods, &nodes))).await;
             for node in nodes.values_mut() {
@@ -204,7 +207,7 @@ impl NodeHealth {
             .collect();
         let pods: Vec<(&Arc<Pod>, String, ProbeHistory)> =
             probed.iter().map(|(pod, node)| (*pod, pod.name_any(), node.pulse)).collect();
-        let is_overloaded = broker.status.as_ref().is_some_and(|status| answers_slowly(&status.conditions));
+        let is_overloaded = is_slow(broker);
         let nodes: Vec<Node<'_>> = pods
             .iter()
             .map(|(pod, name, pulse)| Node {

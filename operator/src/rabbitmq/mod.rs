@@ -35,7 +35,7 @@ pub mod reads;
 pub mod replay;
 pub mod requeue;
 mod resync;
-pub mod slow_declarations;
+mod slow_declarations;
 mod stale_counts;
 pub mod users;
 pub mod virtual_host;

@@ -26,6 +26,8 @@ const MAX_SILENCE: Duration = Duration::from_secs(15);
 /// The time limit of a slow node is this factor times its slowest recent answer. A node that lacks processor time answers
 /// most probes quickly, and then none for seconds.
 const SLOWNESS_FACTOR: u32 = 20;
+/// Most that one answer adds to a node's slowest recent answer. A single pause does not make a slow node.
+const SLOWNESS_STEP: Duration = Duration::from_millis(200);
 /// Time without an answer after which a node does not count for the majority.
 const MAJORITY_SILENCE: Duration = Duration::from_millis(500);
 /// Shortest and longest timeout of a probe. In between, the timeout is `TIMEOUT_FACTOR` times the node's recent
@@ -78,7 +80,8 @@ impl ProbeHistory {
         let response_time = took.max(self.response_time * 7 / 8);
         match beat {
             ProbeResult::Answered => {
-                let (answers, slowest_answer) = (self.answers.saturating_add(1), took.max(self.slowest_answer * 127 / 128));
+                let answers = self.answers.saturating_add(1);
+                let slowest_answer = took.clamp(self.slowest_answer * 127 / 128, self.slowest_answer + SLOWNESS_STEP);
                 Self { answers, refusals: 0, silent_for: Duration::ZERO, response_time, slowest_answer }
             }
             ProbeResult::Refused => Self { answers: 0, refusals: self.refusals.saturating_add(1), response_time, ..self },
@@ -92,9 +95,21 @@ impl ProbeHistory {
         Self { answers: if silent_for < MAJORITY_SILENCE { self.answers } else { 0 }, silent_for, ..self }
     }
 
+    /// Returns the summary of a node that has not served since `earlier`. The answer that ends an outage comes late, and must not
+    /// delay the removal in the next outage.
+    #[must_use]
+    pub fn out_of_service_since(self, earlier: Self) -> Self {
+        Self { slowest_answer: self.slowest_answer.min(earlier.slowest_answer), ..self }
+    }
+
+    /// Returns the longest recent duration of a probe.
+    fn slowness(&self) -> Duration {
+        self.response_time.max(self.slowest_answer)
+    }
+
     /// Returns the timeout of the next probe.
     pub fn timeout(&self) -> Duration {
-        (self.response_time.max(self.slowest_answer) * TIMEOUT_FACTOR).clamp(*PROBE_TIMEOUT.start(), *PROBE_TIMEOUT.end())
+        (self.slowness() * TIMEOUT_FACTOR).clamp(*PROBE_TIMEOUT.start(), *PROBE_TIMEOUT.end())
     }
 
     /// Returns whether the node counts as down. `limit` is the allowed time without an answer.
@@ -151,7 +166,7 @@ fn silence_limit(node: &Node<'_>, nodes: &[Node<'_>]) -> Duration {
         return MAX_SILENCE;
     }
     let answering = nodes.iter().map(|node| node.probe_history).filter(|history| history.answers > 0);
-    let quickest = answering.map(|history| history.slowest_answer.max(history.response_time)).min().unwrap_or_default();
+    let quickest = answering.map(|history| history.slowness()).min().unwrap_or_default();
     (node.probe_history.slowest_answer.max(quickest) * SLOWNESS_FACTOR).clamp(MIN_SILENCE, MAX_SILENCE)
 }
 
@@ -241,13 +256,29 @@ mod tests {
     /// Seen: under overload the nodes were slow by turns, and answered within milliseconds in between.
     #[test]
     fn a_node_that_was_slow_seconds_ago_has_more_time() {
-        let slow = WELL.with_result(ProbeResult::Answered, Duration::from_millis(300));
+        let slow = (0..2).fold(WELL, |history, _| history.with_result(ProbeResult::Answered, Duration::from_millis(300)));
         let lately = (0..25).fold(slow, |history, _| history.with_result(ProbeResult::Answered, QUICK));
         let with = |pulse| changed_labels(&[node("a", true, WELL), node("b", true, pulse), node("c", true, WELL)]);
         assert!(with(lately.without_answer_for(Duration::from_secs(4))).is_empty());
         assert_eq!(with(lately.without_answer_for(Duration::from_secs(5))).len(), 1);
         let beside = [node("a", true, lately), node("b", true, unanswered(700)), node("c", true, WELL)];
         assert_eq!(changed_labels(&beside).len(), 1, "one slow node does not excuse another");
+    }
+
+    #[test]
+    fn a_single_pause_delays_the_removal_by_a_few_seconds_at_most() {
+        let paused = WELL.with_result(ProbeResult::Answered, Duration::from_secs(3));
+        let silent = paused.without_answer_for(Duration::from_millis(4_100));
+        assert_eq!(changed_labels(&[node("a", true, WELL), node("b", true, silent), node("c", true, WELL)]).len(), 1);
+    }
+
+    /// Seen: a node that was frozen for the second time stayed in the Service for 11 s.
+    #[test]
+    fn the_answer_that_ends_an_outage_gives_no_more_time() {
+        let lost = unanswered(700);
+        let back = lost.with_result(ProbeResult::Answered, Duration::from_millis(560)).out_of_service_since(lost);
+        let again = back.with_result(ProbeResult::Answered, QUICK).without_answer_for(MIN_SILENCE);
+        assert_eq!(changed_labels(&[node("a", true, WELL), node("b", true, again), node("c", true, WELL)]).len(), 1);
     }
 
     #[test]

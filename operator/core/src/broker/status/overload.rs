@@ -2,6 +2,7 @@
 
 use std::time::Duration;
 
+use entente_crds::Broker;
 use jiff::Timestamp;
 use k8s_openapi::apimachinery::pkg::apis::meta::v1::Condition;
 
@@ -29,6 +30,11 @@ fn has_reason(all: &[Condition], reason: &str) -> bool {
 /// Returns whether the last answers of the nodes were slow.
 pub fn answers_slowly(all: &[Condition]) -> bool {
     has_reason(all, SLOW_ANSWERS)
+}
+
+/// Returns whether the status of a Broker says that its nodes answer slowly.
+pub fn is_slow(broker: &Broker) -> bool {
+    broker.status.as_ref().is_some_and(|status| answers_slowly(&status.conditions))
 }
 
 pub(super) fn write(all: &mut Vec<Condition>, cluster: &ObservedCluster, generation: Option<i64>, now: Timestamp) {
