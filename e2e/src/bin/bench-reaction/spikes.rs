@@ -7,7 +7,6 @@ use std::time::{Duration, Instant};
 
 use anyhow::{Result, ensure};
 use entente_amqp::{Outgoing, address};
-use entente_broker::admin::BrokerAdmin;
 use entente_e2e::audit;
 use entente_e2e::quantiles::quantiles;
 use entente_e2e::random::{SeededRandom, seed};
@@ -16,6 +15,7 @@ use entente_e2e::scaled_consumers::{Consumers, WORK};
 use entente_e2e::test_context::TestContext;
 use entente_e2e::wait::{seconds, wait_for, wait_until};
 use jiff::Timestamp;
+use kube::api::ListParams;
 
 use crate::scalers::{MESSAGES_PER_REPLICA, Scaler};
 
@@ -92,10 +92,10 @@ async fn spike(
 ) -> Result<(Duration, Option<Duration>)> {
     consumers.wait_replicas("the replicas of rest", seconds(60), |replicas| replicas == from).await?;
     consumers.wait_ready(from).await?;
-    let expected = i64::from(from);
+    // A pod that is being deleted could still take the message. Beside many queues, RabbitMQ's statistics of consumers are too old to tell.
+    let (pods, expected) = (context.cluster.pods(&context.namespace), usize::try_from(from)?);
     wait_until("the other consumers have left", seconds(60), async || {
-        let queues = context.broker.admin.read_queues(&context.namespace).await?;
-        Ok(queues.get(WORK).and_then(|queue| queue.counts).is_some_and(|counts| counts.consumers == expected))
+        Ok(pods.list(&ListParams::default()).await?.items.len() == expected)
     })
     .await?;
     let connection = context.broker.connect(&context.namespace).await?;
