@@ -5,7 +5,7 @@
 -module(rabbit_entente_activity).
 -behaviour(gen_server).
 
--export([start_link/0, resting/3]).
+-export([start_link/0, resting/3, pause/3]).
 -export([init/1, handle_call/3, handle_cast/2, handle_info/2]).
 
 %% Milliseconds between two checks of the counters, and between two lists of the queues that this node leads.
@@ -22,7 +22,8 @@
 %% The counters of a queue, what it had applied at its last sample, and when it ticked last.
 -type seen() :: {counters:counters_ref(), Applied :: integer() | none, TickedAt :: integer() | none}.
 
--record(state, {resting = #{} :: #{atom() => seen()}, active = #{} :: #{pid() => atom()}, last_applied :: pos_integer()}).
+-record(state, {resting = #{} :: #{atom() => seen()}, active = #{} :: #{pid() => atom()}, last_applied :: pos_integer(),
+                took = #{} :: #{list | check => Microseconds :: non_neg_integer()}}).
 
 start_link() -> gen_server:start_link({local, ?MODULE}, ?MODULE, [], []).
 
@@ -37,9 +38,7 @@ handle_call(_Request, _From, State) -> {reply, {error, unknown}, State}.
 handle_cast(_Request, State) -> {noreply, State}.
 
 handle_info(list, State) -> {noreply, repeat(list, ?LIST_EVERY, fun list/1, State)};
-handle_info(check, #state{} = State) ->
-    Changed = repeat(check, ?CHECK_EVERY, fun changed/1, State),
-    {noreply, lists:foldl(fun activate/2, State, Changed)};
+handle_info(check, State) -> {noreply, repeat(check, ?CHECK_EVERY, fun check/1, State)};
 handle_info({'DOWN', _, process, Pid, Reason}, #state{resting = Resting, active = Active0} = State) ->
     {Name, Active} = maps:take(Pid, Active0),
     case Reason of
@@ -51,11 +50,14 @@ handle_info({'DOWN', _, process, Pid, Reason}, #state{resting = Resting, active 
     end;
 handle_info(_Message, State) -> {noreply, State}.
 
-%% A node that lacks processor time is slow once, and must not wait long for that.
-repeat(Message, Every, Work, State) ->
-    {Microseconds, Result} = timer:tc(Work, [State]),
-    erlang:send_after(min(10 * Every, max(Every, ?SHARE * Microseconds div 1_000)), self(), Message),
-    Result.
+repeat(Message, Every, Work, #state{took = Took} = State) ->
+    {Microseconds, Next} = timer:tc(Work, [State]),
+    erlang:send_after(pause(Every, maps:get(Message, Took, 0), Microseconds), self(), Message),
+    Next#state{took = Took#{Message => Microseconds}}.
+
+%% Returns the milliseconds until the next round, by the microseconds of the last two. A single slow round was interrupted, and says nothing about the work.
+-spec pause(pos_integer(), non_neg_integer(), non_neg_integer()) -> pos_integer().
+pause(Every, Before, Last) -> min(10 * Every, max(Every, ?SHARE * min(Before, Last) div 1_000)).
 
 list(#state{resting = Before, active = Active} = State) ->
     %% Ra's tables are missing while the node starts or stops.
@@ -76,8 +78,8 @@ resting(Led, Before, Active) ->
                   _ -> {Counters, none, none}
               end || Name := Counters <- maps:without(Active, Led)}.
 
-changed(#state{resting = Resting, last_applied = Place}) ->
-    [Name || Name := {Counters, Applied, _} <- Resting, counters:get(Counters, Place) =/= Applied].
+check(#state{resting = Resting, last_applied = Place} = State) ->
+    lists:foldl(fun activate/2, State, [Name || Name := {Counters, Applied, _} <- Resting, counters:get(Counters, Place) =/= Applied]).
 
 activate(Name, #state{resting = Resting0, active = Active, last_applied = Place} = State) ->
     {Seen, Resting} = maps:take(Name, Resting0),
