@@ -2,7 +2,7 @@
 
 use std::collections::{BTreeMap, BTreeSet, HashMap};
 
-use entente_core::autoscaler::{Caps, Config};
+use entente_core::autoscaler::{Caps, Config, Reading};
 use entente_core::resource::{StatusResource, TopologyResource, is_paused};
 use entente_core::subscription::queue_of;
 use entente_core::topology::names::partition_queue;
@@ -13,6 +13,7 @@ use jiff::Timestamp;
 use k8s_openapi::api::core::v1::ObjectReference;
 use kube::ResourceExt;
 
+use super::depths::Depths;
 use crate::controller::context::SharedContext;
 
 pub trait Scaled: StatusResource {
@@ -195,6 +196,11 @@ impl ScaledObject {
             conflict: None,
             last_status: LastStatus(object.scaling_status().cloned()),
         })
+    }
+
+    /// Returns what the depths say of the object's queues, as far as its settings use it.
+    pub fn reading(&self, depths: &Depths) -> Reading {
+        self.config.relevant(depths.reading(&self.virtual_host, &self.queues))
     }
 
     /// Returns the target as `kind/name`, for people.

@@ -5,7 +5,7 @@ use std::time::{Duration, Instant};
 
 use entente_core::autoscaler::{Decision, Reading, Sample, State, step};
 use jiff::Timestamp;
-use tokio::sync::watch;
+use tokio::sync::watch::{self, error::RecvError};
 use tokio::time::sleep;
 
 use super::DepthsReceiver;
@@ -18,8 +18,7 @@ use crate::controller::context::SharedContext;
 
 /// Time until the next attempt after the target could not be read or written.
 const RETRY_INTERVAL: Duration = Duration::from_secs(5);
-/// Time without new depths after which the scaler makes a step anyway. The depths then count as too old once they have reached
-/// their age limit.
+/// Time after which the scaler makes a step without news. The depths then count as too old once they have reached their age limit.
 const MAX_STEP_INTERVAL: Duration = Duration::from_secs(3);
 
 /// Scales the target of one object.
@@ -30,6 +29,8 @@ pub struct Scaler {
     state: State,
     target: ScaleTarget,
     observed: Option<ObservedTarget>,
+    /// The reading of the last step, if it found neither messages nor replicas.
+    asleep_at: Option<Reading>,
     failed_at: Option<Instant>,
     ticked_at: Option<Instant>,
     reporter: Reporter,
@@ -56,6 +57,7 @@ impl Scaler {
             depths,
             state,
             observed: None,
+            asleep_at: None,
             failed_at: None,
             ticked_at: None,
             deletion_cost,
@@ -68,8 +70,9 @@ impl Scaler {
             let object = Arc::clone(&self.object.borrow_and_update());
             self.tick(&object).await;
             let target = object.target.clone();
+            let asleep_at = self.asleep_at.take();
             tokio::select! {
-                changed = self.depths.changed() => if changed.is_err() { return },
+                news = news(&mut self.depths, asleep_at.as_ref(), |depths| object.reading(depths)) => if news.is_err() { return },
                 changed = self.object.changed() => {
                     if changed.is_err() {
                         return;
@@ -130,7 +133,7 @@ impl Scaler {
         };
         let (reading, read_at) = {
             let depths = self.depths.borrow_and_update();
-            (object.config.relevant(depths.reading(&object.virtual_host, &object.queues)), depths.read_at)
+            (object.reading(&depths), depths.read_at)
         };
         let now = Timestamp::now();
         if let Some(read_at) = read_at {
@@ -140,6 +143,7 @@ impl Scaler {
             let sample = Sample { reading: reading.clone(), target: observed.target.clone() };
             let (state, decision) = step(&object.config, self.state.clone(), &sample, now);
             let Some(replicas) = decision.write() else {
+                self.asleep_at = (state.is_quiet() && observed.target.spec_replicas == 0).then_some(reading);
                 self.state = state;
                 self.observed = Some(observed);
                 return Ok(decision);
@@ -160,7 +164,42 @@ impl Scaler {
     }
 }
 
+/// Waits for the next depths. A sleeping scaler waits for another reading of its own queue: the steps of a thousand others would
+/// delay the one whose queue has woken.
+async fn news<T>(
+    depths: &mut watch::Receiver<T>,
+    asleep_at: Option<&Reading>,
+    read: impl Fn(&T) -> Reading,
+) -> Result<(), RecvError> {
+    match asleep_at {
+        Some(before) => depths.wait_for(|depths| read(depths) != *before).await.map(drop),
+        None => depths.changed().await,
+    }
+}
+
 /// Returns whether consumers hold messages. Otherwise it does not matter which pods are deleted.
 fn has_unacknowledged(reading: &Reading) -> bool {
     matches!(reading, Reading::Observed(counts) if counts.unacknowledged > 0)
+}
+
+#[cfg(test)]
+mod tests {
+    use entente_core::autoscaler::QueueCounts;
+    use futures::FutureExt;
+
+    use super::*;
+
+    #[test]
+    fn only_a_sleeping_scaler_skips_depths_that_leave_its_queue_as_it_was() {
+        let empty = Reading::Observed(QueueCounts::default());
+        let is_news = |asleep_at: Option<&Reading>, next: Reading| {
+            let (sender, mut depths) = watch::channel(empty.clone());
+            sender.send(next).unwrap();
+            news(&mut depths, asleep_at, Reading::clone).now_or_never().is_some()
+        };
+        assert!(is_news(None, empty.clone()));
+        assert!(!is_news(Some(&empty), empty.clone()));
+        assert!(is_news(Some(&empty), Reading::Observed(QueueCounts { ready: 1, ..QueueCounts::default() })));
+        assert!(is_news(Some(&empty), Reading::Failed));
+    }
 }
