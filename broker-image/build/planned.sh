@@ -100,6 +100,37 @@ expire_without_workers() {
 has_dead_letter() { api 0 POST entente/messages '{"vhost": "failed", "queues": ["dead"]}' | jq -e '[.. | numbers] == [1]'; }
 stop_member() { eval_on "$1" "ok = ra:stop_server(quorum_queues, {$2, node()})."; }
 
+put_policy() { api 0 PUT "policies/limits/$1" "{\"pattern\": \"$2\", \"apply-to\": \"all\", \"definition\": {\"max-length\": $3}}"; }
+has_limit() { api 1 GET "queues/limits/$1?disable_stats=true" | jq -e ".effective_policy_definition[\"max-length\"] == $2"; }
+has_policy() { api 1 GET "exchanges/limits/$1" | jq -e ".policy == $2"; }
+# matches_all NAME TIMES: how often RabbitMQ matches all policies with all queues while this policy is set and deleted.
+matches_all() {
+  [ "$(eval_on 0 "Update = {rabbit_db_policy, update, 3}, code:ensure_loaded(rabbit_db_policy), erlang:trace_pattern(Update, true, [call_count]),
+    ok = rabbit_policy:set(<<\"limits\">>, <<\"$1\">>, <<\"^$1\">>, [{<<\"max-length\">>, 1}], 9, <<\"all\">>, <<\"test\">>),
+    ok = rabbit_policy:delete(<<\"limits\">>, <<\"$1\">>, <<\"test\">>),
+    {call_count, Count} = erlang:trace_info(Update, call_count), erlang:trace_pattern(Update, false, [call_count]), Count.")" = "$2" ]
+}
+
+policies_apply() {
+  api 0 PUT vhosts/limits '{}' >/dev/null
+  put_policy own '^early$' 1 >/dev/null
+  api 2 PUT queues/limits/early '{"durable": true}' >/dev/null
+  api 2 PUT queues/limits/late '{"durable": true}' >/dev/null
+  check "a policy applies to a queue that another node declares after it" until_true 5 has_limit early 1
+  check "a policy that concerns nothing is not matched with all" until_true 5 matches_all nothing 0
+  check "one that concerns a queue is" until_true 5 matches_all late 2
+  put_policy own '^late$' 2 >/dev/null
+  check "a policy applies to a queue that was there before" until_true 5 has_limit late 2
+  put_policy own '^nothing$' 3 >/dev/null
+  check "it leaves a queue that it no longer matches" until_true 5 has_limit late null
+  put_policy own '^amq.direct$' 4 >/dev/null
+  check "a policy applies to an exchange" until_true 5 has_policy amq.direct '"own"'
+  api 0 DELETE policies/limits/own >/dev/null
+  check "and leaves it when it is deleted" until_true 5 has_policy amq.direct null
+  check "a policy with a wrong value is refused" answers 400 "$ADMIN" PUT policies/limits/own '{"pattern": "x", "definition": {"max-length": "long"}}'
+  api 0 DELETE vhosts/limits >/dev/null
+}
+
 part_planned() {
   local n
   cluster
@@ -127,6 +158,7 @@ part_planned() {
   check "a message expires after the workers for dead letters have ended" expire_without_workers
   check "it arrives in the dead-letter queue" until_true 20 has_dead_letter
   api 0 DELETE vhosts/failed >/dev/null
+  policies_apply
   check "what is unchanged is left out, by any node" until_true 5 is_unchanged
   check "a message is sent" publish_to_q0
   check "its count is a change" until_true 5 since_known '.queues.plan.q0[1][2] == 1'
