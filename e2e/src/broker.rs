@@ -10,7 +10,7 @@ use entente_broker::admin::BrokerAdmin;
 use entente_broker::rabbitmq::{Endpoint, RabbitMq};
 use entente_core::topology::observed::Counts;
 use k8s_openapi::api::core::v1::Secret;
-use reqwest::{Client, Method, StatusCode};
+use reqwest::{Client, ClientBuilder, Method, StatusCode};
 use serde_json::{Value, json};
 
 use crate::cluster::Cluster;
@@ -34,8 +34,18 @@ pub struct BrokerAccess {
 
 /// Time limit of an HTTP request. RabbitMQ creates a virtual host on every node before it responds.
 const TIME_LIMIT: Duration = Duration::from_mins(1);
+/// RabbitMQ closes an idle connection after 5 s, and a request that is sent at that moment fails.
+const POOL_IDLE: Duration = Duration::from_secs(2);
 /// How often a PUT or POST is repeated if what it refers to is not found.
 const CATCH_UP_TRIES: u32 = 20;
+
+fn http_client(ca: Option<&[u8]>) -> Result<ClientBuilder> {
+    Ok(Client::builder()
+        .timeout(TIME_LIMIT)
+        .pool_idle_timeout(POOL_IDLE)
+        .no_proxy()
+        .tls_backend_preconfigured(client_config(ca)?))
+}
 
 impl BrokerAccess {
     /// Returns access to the Broker of this name.
@@ -48,12 +58,7 @@ impl BrokerAccess {
         let address = service.spec.and_then(|spec| spec.cluster_ip).context("the Broker's Service has no address")?;
         let host = format!("{name}.{namespace}.svc");
         let management = SocketAddr::new(address.parse()?, 15671);
-        let http = Client::builder()
-            .timeout(TIME_LIMIT)
-            .no_proxy()
-            .tls_backend_preconfigured(client_config(Some(&ca))?)
-            .resolve(&host, management)
-            .build()?;
+        let http = http_client(Some(&ca))?.resolve(&host, management).build()?;
         let admin = RabbitMq::new(Endpoint {
             uri: format!("https://{host}:15671"),
             username: username.clone(),
@@ -69,7 +74,7 @@ impl BrokerAccess {
     pub fn plain(address: &str, username: &str, password: &str) -> Result<Self> {
         let base = format!("http://{address}:15672");
         let (username, password) = (username.to_owned(), password.to_owned());
-        let http = Client::builder().timeout(TIME_LIMIT).no_proxy().tls_backend_preconfigured(client_config(None)?).build()?;
+        let http = http_client(None)?.build()?;
         let admin = RabbitMq::new(Endpoint {
             uri: base.clone(),
             username: username.clone(),

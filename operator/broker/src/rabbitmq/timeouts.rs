@@ -9,9 +9,9 @@ pub const REQUEST_TIMEOUT: Duration = Duration::from_secs(10);
 /// RabbitMQ takes 15 s to delete a quorum queue with a member that does not answer (seen). With a shorter time-out,
 /// each deletion would be interrupted and begin again, for ever.
 pub const DELETE_TIMEOUT: Duration = Duration::from_secs(30);
-/// Shorter than the broker's idle time-out (60 s), so that the broker never closes a connection that the operator is
-/// about to use.
-pub const POOL_IDLE: Duration = Duration::from_secs(30);
+/// RabbitMQ closes a connection 5 s after its last answer. A request that is sent at that moment fails, so an idle connection
+/// is dropped earlier.
+pub const POOL_IDLE: Duration = Duration::from_secs(4);
 /// The time-out is this many times the duration of the slowest recent answer.
 const PATIENCE: u32 = 5;
 /// Upper limit of an adapted time-out, however slow the broker is.
