@@ -1,13 +1,13 @@
 //! A RabbitMQ that is nobody's Broker: the image's RabbitMQ with RabbitMQ's own settings, and of plugins the management alone.
 
-use anyhow::{Context, Result};
+use anyhow::{Context, Result, bail};
 use entente_e2e::broker::BrokerAccess;
 use entente_e2e::test_context::TestContext;
 use entente_e2e::wait::{seconds, wait_until};
 use k8s_openapi::api::apps::v1::StatefulSet;
 use k8s_openapi::api::core::v1::{Secret, Service};
 use kube::Api;
-use kube::api::{Patch, PatchParams, PostParams};
+use kube::api::{LogParams, Patch, PatchParams, PostParams};
 use serde_json::{Value, json};
 
 const NAME: &str = "rabbit";
@@ -56,7 +56,8 @@ impl Rabbit {
         let container = json!({
             "name": NAME, "image": "localhost/entente-broker:dev", "imagePullPolicy": "IfNotPresent",
             "command": ["sh", "-ec", START], "env": environment,
-            "readinessProbe": {"tcpSocket": {"port": 15672}, "periodSeconds": 1},
+            // The HTTP API listens before the plugin behind it has started. AMQP listens last.
+            "readinessProbe": {"tcpSocket": {"port": 5672}, "periodSeconds": 1},
             "volumeMounts": [{"name": "data", "mountPath": "/var/lib/rabbitmq"}, {"name": "tmp", "mountPath": "/tmp"}],
         });
         let claim = json!({"metadata": {"name": "data"}, "spec": {"accessModes": ["ReadWriteOnce"], "resources": {"requests": {"storage": "1Gi"}}}});
@@ -82,12 +83,14 @@ impl Rabbit {
     }
 
     async fn is_up(&self, context: &TestContext) -> Result<()> {
-        let broker = self.access()?;
         let ready = async || {
             let ready = sets(context).get(NAME).await?.status.and_then(|status| status.ready_replicas) == Some(1);
-            Ok(ready && broker.get("overview").await?.is_some())
+            Ok(ready && self.access()?.get("overview").await?.is_some())
         };
-        wait_until("the RabbitMQ runs", seconds(120), ready).await.map(drop)
+        let Err(error) = wait_until("the RabbitMQ runs", seconds(120), ready).await else { return Ok(()) };
+        let last_lines = LogParams { tail_lines: Some(60), ..LogParams::default() };
+        let log = context.cluster.pods(&self.namespace).logs(&format!("{NAME}-0"), &last_lines).await.unwrap_or_default();
+        bail!("{error:#}; its log ends with:\n{log}")
     }
 
     /// As its owner.
