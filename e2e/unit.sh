@@ -7,4 +7,4 @@ set -euo pipefail
 own=()
 while read -r crate; do own+=(--config "profile.release.package.$crate.opt-level=0"); done < <(
   cargo metadata --no-deps --format-version 1 | jq -r '.packages[].name')
-exec cargo test "${CARGO_FLAGS[@]}" "${own[@]}" "$@"
+exec cargo test "${CARGO_FLAGS[@]}" "${own[@]}" --no-fail-fast "$@"

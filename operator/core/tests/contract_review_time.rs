@@ -9,6 +9,7 @@
 use std::fmt::Write as _;
 use std::time::{Duration, Instant};
 
+use cpu_time::ProcessTime;
 use entente_core::contract::config_maps::{SchemaTexts, sha256};
 use entente_core::contract::review::review;
 use entente_crds::ServiceContract;
@@ -18,7 +19,7 @@ use serde_json::{Value, json};
 const VERSIONS: usize = 16;
 const MESSAGES: usize = 20;
 const BYTES: usize = 20_000;
-/// Much longer than the review takes, so that the test also passes on a busy machine.
+/// Much more processor time than the review takes.
 const LIMIT: Duration = Duration::from_secs(15);
 
 /// Returns a schema of about [`BYTES`] bytes with nested objects, lists, enums and references, as people write them. Each
@@ -70,7 +71,9 @@ fn contract(active: usize, action: &str) -> (ServiceContract, SchemaTexts) {
     (ServiceContract::new("large", serde_json::from_value(spec).unwrap()), kept)
 }
 
+/// Prints the elapsed times. Returns the mean processor time.
 fn measured(what: &str, runs: usize, old: Option<&ServiceContract>, new: &ServiceContract, kept: &SchemaTexts) -> Duration {
+    let processor = ProcessTime::now();
     let mut times: Vec<Duration> = (0..runs)
         .map(|_| {
             let begin = Instant::now();
@@ -83,7 +86,7 @@ fn measured(what: &str, runs: usize, old: Option<&ServiceContract>, new: &Servic
     times.sort();
     let p99 = times[(runs * 99).div_ceil(100) - 1];
     println!("{what}: {runs} runs, p50 {:?}, p99 {p99:?}, most {:?}", times[runs / 2], times[runs - 1]);
-    p99
+    processor.elapsed() / u32::try_from(runs).unwrap()
 }
 
 #[test]

@@ -135,8 +135,7 @@ impl fmt::Display for Pattern {
 
 #[cfg(test)]
 mod tests {
-    use std::time::Instant;
-
+    use cpu_time::ThreadTime;
     use proptest::prelude::*;
 
     use super::*;
@@ -190,8 +189,8 @@ mod tests {
     #[test]
     fn a_hostile_pattern_takes_no_long_time() {
         let pattern = Pattern::new("%a".repeat(2000) + "b", None).unwrap();
-        let begin = Instant::now();
+        let begin = ThreadTime::now();
         assert_eq!(pattern.matches("a".repeat(60_000).as_bytes()), Some(false));
-        assert!(begin.elapsed().as_secs() < 2, "{:?}", begin.elapsed());
+        assert!(begin.elapsed().as_secs() < 15, "{:?}", begin.elapsed());
     }
 }

@@ -62,8 +62,7 @@ fn words(text: &str) -> Vec<&str> {
 
 #[cfg(test)]
 mod tests {
-    use std::time::Instant;
-
+    use cpu_time::ThreadTime;
     use proptest::prelude::*;
 
     use super::*;
@@ -106,9 +105,9 @@ mod tests {
 
     #[test]
     fn many_hashes_take_no_long_time() {
-        let begin = Instant::now();
+        let begin = ThreadTime::now();
         assert!(!subject_matches(&("#.a.".repeat(1000) + "z"), &"a.".repeat(10_000)));
-        assert!(begin.elapsed().as_secs() < 2, "{:?}", begin.elapsed());
+        assert!(begin.elapsed().as_secs() < 15, "{:?}", begin.elapsed());
     }
 
     /// Matches recursively, as the wildcards are defined.

@@ -5,6 +5,7 @@
 
 use std::time::Duration;
 
+use cpu_time::ThreadTime;
 use entente_schemas::{Comparison, Direction, Format, Policy, Report, SchemaError, check};
 
 fn comparison(format: Format) -> Comparison {
@@ -14,18 +15,14 @@ fn comparison(format: Format) -> Comparison {
 /// Maximum processor time of a comparison. Measured: below one second each in a release build.
 const LIMIT: Duration = Duration::from_secs(15);
 
-/// Returns the processor time of this thread. Elapsed time is no measure: on a busy machine, the tests may wait for minutes.
-fn processor_time() -> Duration {
-    let stat = std::fs::read_to_string("/proc/thread-self/schedstat").unwrap();
-    Duration::from_nanos(stat.split(' ').next().unwrap().parse().unwrap())
-}
-
 /// Compares two schemas in a thread with a stack of 2 MiB, like the threads of a server.
 fn compare(format: Format, old: String, new: String) -> Result<Report, SchemaError> {
     let run = move || {
+        let begin = ThreadTime::now();
         let result = check(&old, &new, comparison(format));
-        println!("{format:?}, {} bytes: {:?}", old.len(), processor_time());
-        assert!(processor_time() < LIMIT, "{:?}", processor_time());
+        let took = begin.elapsed();
+        println!("{format:?}, {} bytes: {took:?}", old.len());
+        assert!(took < LIMIT, "{took:?}");
         result
     };
     std::thread::Builder::new().stack_size(2 * 1024 * 1024).spawn(run).unwrap().join().unwrap()
@@ -205,9 +202,9 @@ fn time_grows_as_the_work_does() {
     for (format, pair) in pairs {
         let takes = |count: usize| {
             let [old, new] = pair(count);
-            let before = processor_time();
+            let begin = ThreadTime::now();
             (0..5).for_each(|_| assert!(check(&old, &new, comparison(format)).is_ok()));
-            processor_time().checked_sub(before).unwrap()
+            begin.elapsed()
         };
         let (small, large) = (takes(800), takes(8_000));
         println!("{format:?}: {small:?}, {large:?}");

@@ -93,7 +93,7 @@ fn what_would_take_long_is_not_checked() {
     let schema = json!({"$ref": "#/$defs/d0", "$defs": definitions});
     assert_eq!(verdict(&schema, &json!("a")), "unchecked");
     let numbers: Vec<Value> = (0..40_000).map(Value::from).collect();
-    let began = std::time::Instant::now();
+    let began = cpu_time::ThreadTime::now();
     assert_eq!(verdict(&json!({"uniqueItems": true}), &json!(numbers)), "conforms");
     let same = json!({"uniqueItems": true, "allOf": vec![json!({"uniqueItems": true}); 1_000]});
     assert_eq!(verdict(&same, &json!(numbers)), "unchecked");
