@@ -24,8 +24,8 @@ use crate::k8s::client;
 use crate::metrics::KindLabel;
 use crate::rabbitmq::BrokerConnection;
 
-/// The longest time that a scale-down waits for the annotations.
-const LIMIT: Duration = Duration::from_secs(1);
+/// The longest time that a scale-down waits for the annotations. A broker whose consumers work may be busy itself.
+const LIMIT: Duration = Duration::from_secs(3);
 /// Pods that are annotated at once. The throttle allows a namespace no more.
 const MAX_CONCURRENT_WRITES: usize = 8;
 

@@ -192,7 +192,7 @@ async fn who_holds_a_message_stays_when_replicas_are_lowered() -> Result<()> {
     with_test_context("busy", async |context| {
         let scaling = json!({"minReplicas": 1, "maxReplicas": 2, "messagesPerReplica": 100,
             "behavior": {"scaleDownWindow": "0s", "scaleDownPercentPerMinute": 100}});
-        let consumers = Consumers::begin(context, scaling, "10s", 1).await?;
+        let consumers = Consumers::begin(context, scaling, "16s", 1).await?;
         let fewest =
             async |number: i32| consumers.queues.patch(WORK, json!({"spec": {"scaling": {"minReplicas": number}}})).await;
         let receives = async |index: usize, count: Option<u64>, limit: Duration| {
@@ -208,8 +208,11 @@ async fn who_holds_a_message_stays_when_replicas_are_lowered() -> Result<()> {
         receives(0, Some(1), seconds(5)).await?;
         // The second comes while the first works, gets the next message, and still works when the first is done. Where it was slow to come,
         // the first gets that one, too, and the second the one after it.
+        // The scale-down has to happen in the time by which the second began later.
+        let later = tokio::time::Instant::now() + seconds(10);
         fewest(2).await?;
         receives(1, Some(0), seconds(30)).await?;
+        tokio::time::sleep_until(later).await;
         for last in [false, true] {
             consumers.send(1).await?;
             match receives(1, Some(1), seconds(4)).await {
@@ -222,14 +225,14 @@ async fn who_holds_a_message_stays_when_replicas_are_lowered() -> Result<()> {
         let pods = consumers.pods().await?;
         ensure!(held(context, &pods[1]).await? == Some(1), "the test was too slow: the second is done, too");
         fewest(1).await?;
-        consumers.wait_replicas("one replica", seconds(5), |replicas| replicas == 1).await?;
+        let took = consumers.wait_replicas("one replica", seconds(5), |replicas| replicas == 1).await?;
         let left = async || {
             let left: Vec<String> = consumers.pods().await?.iter().map(ResourceExt::name_any).collect();
             ensure!(left.len() == 1, "{left:?}");
             Ok(Some(left))
         };
         let left = wait_for("one pod", seconds(10), left).await?.0;
-        ensure!(left == [pods[1].name_any()], "the one that worked went");
+        ensure!(left == [pods[1].name_any()], "the one that worked went, {took:?} after the minimum was lowered");
         refused_to_the_operator(context, &left[0]).await
     })
     .await
