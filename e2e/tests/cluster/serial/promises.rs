@@ -8,7 +8,8 @@ use entente_e2e::cluster::SYSTEM;
 use entente_e2e::object::status;
 use entente_e2e::operator;
 use entente_e2e::test_context::{TestContext, with_test_context};
-use entente_e2e::wait::{seconds, wait_for};
+use entente_e2e::wait::{seconds, wait_for, wait_until};
+use futures::future::join;
 use jiff::{SignedDuration, Timestamp};
 use kube::api::{ObjectMeta, Patch, PatchParams, PostParams};
 use serde_json::{Value, json};
@@ -108,7 +109,7 @@ async fn i1_a_backup_that_is_put_back_starts_the_notice_anew_and_takes_nothing_a
         // In place of what was lost.
         let lost = contracts(context).api.get(NAME).await?;
         let before = v1(context).await?;
-        without_operator::during(&context.cluster, async || {
+        let put_back = without_operator::during(&context.cluster, async || {
             contracts(context).patch(NAME, json!({"metadata": {"finalizers": null}})).await?;
             contracts(context).delete(NAME).await?;
             contracts(context).wait_deleted(NAME, seconds(10)).await?;
@@ -116,17 +117,24 @@ async fn i1_a_backup_that_is_put_back_starts_the_notice_anew_and_takes_nothing_a
             let kept = ServiceContract { metadata, spec: lost.spec.clone(), status: None };
             contracts(context).api.create(&PostParams::default(), &kept).await?;
             sends(context, "v2", "m1").await
-        })
-        .await?;
-        let back = Timestamp::now();
-        version_is(context, "v1", "is deprecated again", |version| version["state"] == "Deprecated").await?;
-        sends(context, "v2", "m2").await?;
-        sends(context, "v1", "m3").await?;
+        });
+        // The new notice begins with the first operator pod, and may be over before the last one is ready.
+        let during_the_notice = async {
+            wait_until("the backup's v1 is deprecated", seconds(60), async || {
+                let found = contracts(context).api.get(NAME).await?;
+                Ok(found.metadata.uid != lost.metadata.uid && of_version(&status(&found), "v1")["state"] == "Deprecated")
+            })
+            .await?;
+            sends(context, "v1", "m2").await?;
+            sends(context, "v2", "m3").await
+        };
+        let (put_back, during_the_notice) = Box::pin(join(put_back, during_the_notice)).await;
+        put_back.and(during_the_notice)?;
         let anew = v1(context).await?;
         ensure!(time(&anew, "deprecatedAt")? > time(&before, "deprecatedAt")?, "its notice did not begin anew: {anew}");
         version_is(context, "v1", "is in Sunset", |version| version["state"] == "Sunset").await?;
         let ended = v1(context).await?;
-        println!("{back}: an operator is back; deprecated {}, in Sunset {}", ended["deprecatedAt"], ended["since"]);
+        println!("deprecated {}, in Sunset {}", ended["deprecatedAt"], ended["since"]);
         ensure!(
             time(&ended, "since")?.duration_since(time(&ended, "deprecatedAt")?) >= NOTICE,
             "the notice was shortened: {ended}"
