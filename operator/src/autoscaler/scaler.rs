@@ -29,8 +29,6 @@ pub struct Scaler {
     state: State,
     target: ScaleTarget,
     observed: Option<ObservedTarget>,
-    /// The reading of the last step, if it found neither messages nor replicas.
-    asleep_at: Option<Reading>,
     failed_at: Option<Instant>,
     ticked_at: Option<Instant>,
     reporter: Reporter,
@@ -57,7 +55,6 @@ impl Scaler {
             depths,
             state,
             observed: None,
-            asleep_at: None,
             failed_at: None,
             ticked_at: None,
             deletion_cost,
@@ -68,9 +65,8 @@ impl Scaler {
     pub async fn run(mut self) {
         loop {
             let object = Arc::clone(&self.object.borrow_and_update());
-            self.tick(&object).await;
+            let asleep_at = self.tick(&object).await;
             let target = object.target.clone();
-            let asleep_at = self.asleep_at.take();
             tokio::select! {
                 news = news(&mut self.depths, asleep_at.as_ref(), |depths| object.reading(depths)) => if news.is_err() { return },
                 changed = self.object.changed() => {
@@ -90,26 +86,28 @@ impl Scaler {
         }
     }
 
-    async fn tick(&mut self, object: &ScaledObject) {
+    /// Makes a step. Returns its reading, if it found neither messages nor replicas.
+    async fn tick(&mut self, object: &ScaledObject) -> Option<Reading> {
         if object.external {
             self.reporter.external(object).await;
-            return;
+            return None;
         }
         if let Some(owner) = &object.conflict {
             self.reporter.conflict(object, owner).await;
-            return;
+            return None;
         }
         if self.failed_at.is_some_and(|at| at.elapsed() < RETRY_INTERVAL) {
-            return;
+            return None;
         }
         let (now, is_first) = (Instant::now(), self.ticked_at.is_none());
         if let Some(before) = self.ticked_at.replace(now) {
             self.shared.metrics.tick_seconds.observe(now.duration_since(before).as_secs_f64());
         }
         match self.decide(object, is_first).await {
-            Ok(decision) => {
+            Ok((decision, asleep_at)) => {
                 self.failed_at = None;
                 self.reporter.decision(object, &decision, &self.state).await;
+                return asleep_at;
             }
             // Another client has written to the target. The next tick reads the new value.
             Err(ScaleError::Conflict(_)) => self.observed = None,
@@ -119,9 +117,10 @@ impl Scaler {
                 self.reporter.failure(object, &error).await;
             }
         }
+        None
     }
 
-    async fn decide(&mut self, object: &ScaledObject, is_first: bool) -> Result<Decision, ScaleError> {
+    async fn decide(&mut self, object: &ScaledObject, is_first: bool) -> Result<(Decision, Option<Reading>), ScaleError> {
         let mut observed = match self.observed.take().filter(|observed| !observed.is_old(self.state.is_quiet())) {
             Some(observed) => observed,
             // After a start of the operator, all scalers read their targets at the same moment.
@@ -143,10 +142,10 @@ impl Scaler {
             let sample = Sample { reading: reading.clone(), target: observed.target.clone() };
             let (state, decision) = step(&object.config, self.state.clone(), &sample, now);
             let Some(replicas) = decision.write() else {
-                self.asleep_at = (state.is_quiet() && observed.target.spec_replicas == 0).then_some(reading);
+                let asleep_at = (state.is_quiet() && observed.target.spec_replicas == 0).then_some(reading);
                 self.state = state;
                 self.observed = Some(observed);
-                return Ok(decision);
+                return Ok((decision, asleep_at));
             };
             // Another client may have scaled the target since an old read. So the target is read again before the write.
             if observed.is_old(false) {
@@ -159,7 +158,7 @@ impl Scaler {
             self.target.write(&observed, replicas).await?;
             self.state = state;
             self.reporter.scaled(object, &decision);
-            return Ok(decision);
+            return Ok((decision, None));
         }
     }
 }

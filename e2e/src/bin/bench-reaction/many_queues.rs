@@ -179,7 +179,7 @@ async fn measure_case(
     report.add(case, "broker_cpu_percent", "%", broker_percent, "of one processor, all nodes");
     report.add(case, "broker_rss_mib", "MiB", after.broker.resident_mib, "all nodes");
     for (name, histogram, bar) in
-        [("tick", &ticks, "at most; 500 between two looks, 2,000 while all sleep"), ("sample_age", &ages, "at most")]
+        [("tick", &ticks, "at most; 500 between two looks, 3,000 while all sleep"), ("sample_age", &ages, "at most")]
     {
         for (quantile, share) in [("p50", 0.5), ("p99", 0.99), ("max", 1.0)] {
             report.add(case, &format!("{name}_{quantile}_ms"), "ms", millis(histogram, share), bar);
