@@ -18,7 +18,12 @@ handle_call(_Request, _From, State) -> {reply, {error, unknown}, State}.
 handle_cast(_Request, State) -> {noreply, State}.
 
 handle_info(look, {Module, Every, Before}) ->
-    Now = try Module:look(Before) catch _:_ -> [] end,
+    Now = try
+        Module:look(Before)
+    catch Class:Reason:Stack ->
+        logger:debug("a look of ~ts failed, and is repeated: ~0P", [Module, {Class, Reason, Stack}, 30]),
+        []
+    end,
     erlang:send_after(Every, self(), look),
     {noreply, {Module, Every, Now}};
 handle_info(_Message, State) -> {noreply, State}.
