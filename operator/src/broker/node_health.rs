@@ -10,7 +10,7 @@ use std::time::{Duration, Instant};
 
 use entente_broker::rabbitmq::NodeProbe;
 use entente_core::broker::serving::{Change, Node, ProbeHistory};
-use entente_core::broker::status::is_slow;
+use entente_core::broker::status::answers_slowly;
 use entente_core::broker::{metadata, names, observed, serving};
 use entente_core::resource::is_paused;
 use entente_crds::Broker;
@@ -207,14 +207,14 @@ impl NodeHealth {
             .collect();
         let pods: Vec<(&Arc<Pod>, String, ProbeHistory)> =
             probed.iter().map(|(pod, node)| (*pod, pod.name_any(), node.pulse)).collect();
-        let is_overloaded = is_slow(broker);
+        let answers_slowly = broker.status.as_ref().is_some_and(answers_slowly);
         let nodes: Vec<Node<'_>> = pods
             .iter()
             .map(|(pod, name, pulse)| Node {
                 pod: name,
                 ready: observed::is_ready(pod),
                 labelled: serving::is_labelled(pod),
-                is_overloaded,
+                answers_slowly,
                 probe_history: *pulse,
             })
             .collect();

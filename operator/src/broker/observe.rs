@@ -66,7 +66,7 @@ pub async fn nodes<'a>(scope: Scope<'_>, set: &'a StatefulSet) -> Result<Observe
 }
 
 async fn probe(scope: Scope<'_>) -> Result<ObservedCluster, ProbeFailure> {
-    let limit = if answers_slowly(&scope.last_status.conditions) { OVERLOADED_PROBE_TIMEOUT } else { PROBE_TIMEOUT };
+    let limit = if answers_slowly(scope.last_status) { OVERLOADED_PROBE_TIMEOUT } else { PROBE_TIMEOUT };
     let answer = match tokio::time::timeout(limit, scope.ctx.probe.probe(scope.broker)).await {
         Ok(answer) => answer,
         Err(_) => Err(format!("no answer within {} s", limit.as_secs())),

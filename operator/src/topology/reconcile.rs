@@ -5,7 +5,7 @@ use std::time::Duration;
 
 use entente_broker::admin::AdminError;
 use entente_core::broker::external::{lacks_filters, why_unusable};
-use entente_core::broker::status::is_slow;
+use entente_core::broker::status::answers_slowly;
 use entente_core::broker_selection::Unresolved;
 use entente_core::conditions::is_true;
 use entente_core::queue::deletion::message_count;
@@ -445,7 +445,7 @@ impl<'a, K: TopologyController> Reconciliation<'a, K> {
             // The status does not report a short outage, but only one that lasts.
             _ if error.is_outage() && object.has_conditions() => Stop::Requeue(OUTAGE_REQUEUE),
             _ if error.is_outage() => {
-                let message = if is_slow(self.broker) {
+                let message = if self.broker.status.as_ref().is_some_and(answers_slowly) {
                     format!("{message}; the Broker's condition Overloaded says what helps")
                 } else {
                     message

@@ -42,8 +42,8 @@ async fn measure_all(tenants: &Tenants, count: usize, report: &mut Report) -> Re
     let begin = Instant::now();
     tenants.wait_ready().await?;
     wait_until("the Broker is Ready and quick", DURATION, async || {
-        let conditions = planned_work::broker(cluster).await?.status.unwrap_or_default().conditions;
-        Ok(is_true(&conditions, types::READY) && !answers_slowly(&conditions))
+        let status = planned_work::broker(cluster).await?.status.unwrap_or_default();
+        Ok(is_true(&status.conditions, types::READY) && !answers_slowly(&status))
     })
     .await?;
     report.add(CASE, "all_ready_seconds", "s", begin.elapsed().as_secs_f64(), "<= 60");
@@ -67,12 +67,12 @@ async fn observe(cluster: &Cluster, report: &mut Report) -> Result<()> {
     let (leader, mark, begin) = (operator::wait_leader(cluster).await?, audit::mark()?, Instant::now());
     let (mut looks, mut counts) = (0.0, [0.0; 4]);
     while begin.elapsed() < DURATION {
-        let conditions = planned_work::broker(cluster).await?.status.unwrap_or_default().conditions;
+        let status = planned_work::broker(cluster).await?.status.unwrap_or_default();
         let found = [
             cluster.broker_pods().await?.iter().all(|pod| serving::is_labelled(pod) && observed::is_ready(pod)),
             operator::leader(cluster).await?.as_ref() == Some(&leader),
-            is_true(&conditions, types::READY),
-            answers_slowly(&conditions),
+            is_true(&status.conditions, types::READY),
+            answers_slowly(&status),
         ];
         counts.iter_mut().zip(found).for_each(|(count, is_so)| *count += f64::from(is_so));
         looks += 1.0;

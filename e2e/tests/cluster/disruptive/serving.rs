@@ -3,7 +3,7 @@
 use std::time::Duration;
 
 use anyhow::{Context, Result, ensure};
-use entente_core::broker::status::is_slow;
+use entente_core::broker::status::answers_slowly;
 use entente_crds::broker::Failover;
 use entente_e2e::cluster::{Cluster, SYSTEM};
 use entente_e2e::planned_work;
@@ -81,8 +81,10 @@ async fn a_node_that_does_not_answer_is_left_out_within_a_second_and_comes_back(
     all_served(&cluster).await?;
     for signal in ["STOP", "STOP", "STOP", "KILL"] {
         // The nodes of an overloaded Broker have 15 s.
-        wait_until("the Broker is not overloaded", seconds(120), async || Ok(!is_slow(&planned_work::broker(&cluster).await?)))
-            .await?;
+        wait_until("the Broker is not overloaded", seconds(120), async || {
+            Ok(!planned_work::broker(&cluster).await?.status.as_ref().is_some_and(answers_slowly))
+        })
+        .await?;
         let before = failovers(&cluster).await?;
         let took = left_out(&cluster, signal).await?;
         println!("{signal}: left out after {took:?}");

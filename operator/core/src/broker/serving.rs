@@ -132,7 +132,7 @@ pub struct Node<'a> {
     /// Whether the client Service selects the pod by its label.
     pub labelled: bool,
     /// Whether the status of its Broker says that the nodes answer slowly.
-    pub is_overloaded: bool,
+    pub answers_slowly: bool,
     pub probe_history: ProbeHistory,
 }
 
@@ -162,7 +162,7 @@ pub fn majority_answers(declared: i32, nodes: &[Node<'_>]) -> bool {
 /// Returns the time without an answer after which a node counts as down. It is longer if this node was slow lately, or all
 /// the others were.
 fn silence_limit(node: &Node<'_>, nodes: &[Node<'_>]) -> Duration {
-    if node.is_overloaded {
+    if node.answers_slowly {
         return MAX_SILENCE;
     }
     let answering = nodes.iter().map(|node| node.probe_history).filter(|history| history.answers > 0);
@@ -203,7 +203,7 @@ mod tests {
     }
 
     fn node(pod: &str, labelled: bool, pulse: ProbeHistory) -> Node<'_> {
-        Node { pod, ready: true, labelled, is_overloaded: false, probe_history: pulse }
+        Node { pod, ready: true, labelled, answers_slowly: false, probe_history: pulse }
     }
 
     fn changed_labels(nodes: &[Node<'_>]) -> Vec<(String, bool)> {
@@ -292,7 +292,7 @@ mod tests {
         let with = |pulse| {
             changed_labels(&[
                 node("a", true, WELL),
-                Node { is_overloaded: true, ..node("b", true, pulse) },
+                Node { answers_slowly: true, ..node("b", true, pulse) },
                 node("c", true, WELL),
             ])
         };

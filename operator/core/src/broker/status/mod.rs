@@ -23,7 +23,7 @@ use crate::resource::NotReady;
 use crate::topology::names::pod_of_node;
 pub use certificate::CERTIFICATE_EXPIRING;
 use node_conditions::{ConditionState, NodeConditions};
-pub use overload::{MEMORY_LOW, OVERLOADED, SLOW_ANSWERS, answers_slowly, is_slow};
+pub use overload::{MEMORY_LOW, OVERLOADED, SLOW_ANSWERS, answers_slowly};
 pub use patch::patch;
 pub use transitions::transitions;
 

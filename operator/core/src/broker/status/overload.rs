@@ -2,7 +2,7 @@
 
 use std::time::Duration;
 
-use entente_crds::Broker;
+use entente_crds::BrokerStatus;
 use jiff::Timestamp;
 use k8s_openapi::apimachinery::pkg::apis::meta::v1::Condition;
 
@@ -27,20 +27,16 @@ fn has_reason(all: &[Condition], reason: &str) -> bool {
     conditions::get(all, OVERLOADED).is_some_and(|condition| condition.reason == reason)
 }
 
-/// Returns whether the last answers of the nodes were slow.
-pub fn answers_slowly(all: &[Condition]) -> bool {
-    has_reason(all, SLOW_ANSWERS)
-}
-
 /// Returns whether the status of a Broker says that its nodes answer slowly.
-pub fn is_slow(broker: &Broker) -> bool {
-    broker.status.as_ref().is_some_and(|status| answers_slowly(&status.conditions))
+pub fn answers_slowly(status: &BrokerStatus) -> bool {
+    has_reason(&status.conditions, SLOW_ANSWERS)
 }
 
 pub(super) fn write(all: &mut Vec<Condition>, cluster: &ObservedCluster, generation: Option<i64>, now: Timestamp) {
     // A declaration also waits for a node that is down.
     let declares_slowly = cluster.declares_slowly && cluster.nodes.iter().all(|node| node.running);
-    let is_slow = declares_slowly || cluster.response_time >= SLOW || (answers_slowly(all) && cluster.response_time > QUICK);
+    let was_slow = has_reason(all, SLOW_ANSWERS);
+    let is_slow = declares_slowly || cluster.response_time >= SLOW || (was_slow && cluster.response_time > QUICK);
     let was_full = has_reason(all, MEMORY_LOW);
     let is_full = cluster.memory_percent.map_or(was_full, |percent| percent >= FULL || (was_full && percent > ROOMY));
     let (reason, message) = if is_slow {

@@ -405,7 +405,7 @@ fn slow_answers_set_a_condition_until_they_are_quick_again() {
 fn slow_declarations_count_as_overload_while_all_nodes_run() {
     let is_overloaded = |running: [bool; 3]| {
         let observed = ObservedCluster { declares_slowly: true, ..observed(&running) };
-        answers_slowly(&next(&formed(), &spec(|_| {}), &view(&pods(&running), Answer::Answered(&observed)), at(20)).conditions)
+        answers_slowly(&next(&formed(), &spec(|_| {}), &view(&pods(&running), Answer::Answered(&observed)), at(20)))
     };
     assert!(is_overloaded([true; 3]) && !is_overloaded([true, true, false]));
 }
