@@ -19,8 +19,8 @@ use crate::broker::BrokerAccess;
 
 /// Number of connections, and so of concurrent requests.
 const CONNECTIONS: usize = 8;
-/// Number of attempts for one request.
-const TRIES: usize = 5;
+/// Pauses in milliseconds before a refused request is repeated. An overloaded broker needs the long ones.
+const PAUSES: [u64; 5] = [100, 300, 1_000, 3_000, 10_000];
 
 pub enum Request {
     /// An action in the virtual host of this name.
@@ -75,14 +75,14 @@ async fn send_one(broker: &BrokerAccess, request: &Request) -> Result<(), AdminE
         Request::Topology(virtual_host, action) => broker.admin.execute(virtual_host, action).await,
         Request::User(action) => broker.admin.execute_user(action).await,
     };
-    for _ in 1..TRIES {
+    for pause in PAUSES {
         let Err(error) = attempt().await else { return Ok(()) };
         println!("a request is repeated: {error}");
         // RabbitMQ gives no permissions in a virtual host whose creation has timed out.
         if let (AdminError::Unauthorized, Request::Topology(virtual_host, _)) = (error, request) {
             broker.admin.ensure_own_permissions(virtual_host).await?;
         }
-        tokio::time::sleep(Duration::from_millis(100)).await;
+        tokio::time::sleep(Duration::from_millis(pause)).await;
     }
     attempt().await
 }
