@@ -1,6 +1,6 @@
 //! Measures the cost of many scaled Queues: CPU time and memory of the leading operator pod and of the broker's nodes, and how
-//! regularly the scaler runs. The same Queues without `spec.scaling` are the baseline. Then they sleep, then spikes are measured
-//! beside them, and last ten of them receive one message a second each.
+//! regularly the scaler runs. They sleep in turns with the baseline: the same Queues without `spec.scaling`. Then spikes are
+//! measured beside them, and last ten of them receive one message a second each.
 //!
 //! The Queues are quorum queues that share a dead-letter queue. Each has its own Deployment. Only the ten Deployments get replicas.
 
@@ -12,6 +12,7 @@ use entente_crds::Client;
 use entente_e2e::cluster::SYSTEM;
 use entente_e2e::histogram::Histogram;
 use entente_e2e::object::{Objects, status};
+use entente_e2e::quantiles::quantile;
 use entente_e2e::report::Report;
 use entente_e2e::scaled_consumers::consumers;
 use entente_e2e::test_context::{TestContext, with_test_context};
@@ -28,6 +29,8 @@ use crate::scalers::Scaler;
 
 /// Seconds for which each case is measured.
 const MEASURED_SECONDS: u64 = 60;
+/// The broker's time at rest differs from minute to minute by more than scaling adds.
+const TURNS: usize = 3;
 /// Number of Queues that receive messages in the second case.
 const BUSY: usize = 10;
 /// Number of concurrent requests when objects are created.
@@ -50,18 +53,7 @@ pub async fn measure(count: usize, spikes: usize, scalers: &[Scaler], report: &m
 
 async fn measure_all(context: &TestContext, count: usize, spikes: usize, scalers: &[Scaler], report: &mut Report) -> Result<()> {
     make(context, count).await?;
-    let rest = async || {
-        tokio::time::sleep(seconds(MEASURED_SECONDS)).await;
-        Ok(())
-    };
-    operator_writes::wait_until_none(TIME_LIMIT).await?;
-    let unscaled = measure_case(context, &format!("{count} unscaled at rest"), report, rest).await?;
-    stream::iter(0..count).map(Ok).try_for_each_concurrent(CONCURRENT_REQUESTS, |number| scale(context, number)).await?;
-    // Kubernetes' own controllers also have work for a while.
-    wait_until_idle(context).await?;
-    let case = format!("{count} at rest");
-    let asleep = measure_case(context, &case, report, rest).await?;
-    report.add(&case, "broker_cpu_percent_more", "%", asleep - unscaled, "<= 5");
+    measure_rest(context, count, report).await?;
     if spikes > 0 {
         crate::spikes::measure(&format!("from zero beside {count}"), 0, spikes, scalers, report).await?;
     }
@@ -71,6 +63,26 @@ async fn measure_all(context: &TestContext, count: usize, spikes: usize, scalers
     let scaled_up =
         scaled_up.iter().filter(|deployment| deployment.spec.as_ref().and_then(|spec| spec.replicas) == Some(1)).count();
     ensure!(scaled_up == busy, "{scaled_up} of {busy} Deployments that got messages have a replica, and no other may have one");
+    Ok(())
+}
+
+/// Leaves the Queues scaled.
+async fn measure_rest(context: &TestContext, count: usize, report: &mut Report) -> Result<()> {
+    let rest = async || {
+        tokio::time::sleep(seconds(MEASURED_SECONDS)).await;
+        Ok(())
+    };
+    let mut more = Vec::new();
+    for turn in 1..=TURNS {
+        set_scaling(context, count, false).await?;
+        let unscaled = measure_case(context, &format!("{count}, turn {turn}, unscaled at rest"), report, rest).await?;
+        set_scaling(context, count, true).await?;
+        more.push(measure_case(context, &format!("{count}, turn {turn}, at rest"), report, rest).await? - unscaled);
+    }
+    more.sort_by(f64::total_cmp);
+    for (metric, share, goal) in [("broker_cpu_percent_more", 0.5, "<= 5"), ("lowest", 0.0, ""), ("highest", 1.0, "")] {
+        report.add(&format!("{count} at rest"), metric, "%", quantile(&more, share), goal);
+    }
     Ok(())
 }
 
@@ -94,17 +106,25 @@ async fn make(context: &TestContext, count: usize) -> Result<()> {
         .collect();
     let clients = Objects::<Client>::of(&context.cluster, &context.namespace);
     clients.create_ready("worker", json!({"access": access})).await?;
-    Ok(())
+    let create = async |number| {
+        let deployment: Deployment = serde_json::from_value(consumers(&name(number), "10ms", 0))?;
+        deployments(context).create(&PostParams::default(), &deployment).await?;
+        Ok(())
+    };
+    stream::iter(0..count).map(Ok).try_for_each_concurrent(CONCURRENT_REQUESTS, create).await
 }
 
-async fn scale(context: &TestContext, number: usize) -> Result<()> {
-    let deployment: Deployment = serde_json::from_value(consumers(&name(number), "10ms", 0))?;
-    deployments(context).create(&PostParams::default(), &deployment).await?;
-    let scaling = json!({"targetRef": {"name": name(number)}, "maxReplicas": 1, "messagesPerReplica": 10});
-    context.patch(&name(number), json!({"spec": {"scaling": scaling}})).await.map(drop)
+async fn set_scaling(context: &TestContext, count: usize, is_scaled: bool) -> Result<()> {
+    let patch = async |number| {
+        let scaling = is_scaled.then(|| json!({"targetRef": {"name": name(number)}, "maxReplicas": 1, "messagesPerReplica": 10}));
+        context.patch(&name(number), json!({"spec": {"scaling": scaling}})).await.map(drop)
+    };
+    stream::iter(0..count).map(Ok).try_for_each_concurrent(CONCURRENT_REQUESTS, patch).await?;
+    // Kubernetes' own controllers also have work for a while.
+    wait_until_idle(context).await
 }
 
-/// Waits until every Queue has a scaling status and the operator writes nothing any more.
+/// Waits until every scaled Queue has a scaling status and the operator writes nothing any more.
 async fn wait_until_idle(context: &TestContext) -> Result<()> {
     wait_until("every Queue has a scaling status, and every Deployment is observed", TIME_LIMIT, async || {
         tokio::time::sleep(seconds(2)).await;
