@@ -71,14 +71,15 @@ fn contract(active: usize, action: &str) -> (ServiceContract, SchemaTexts) {
     (ServiceContract::new("large", serde_json::from_value(spec).unwrap()), kept)
 }
 
-/// Prints the elapsed times. Returns the mean processor time.
+/// Prints the elapsed times. Returns the longest processor time.
 fn measured(what: &str, runs: usize, old: Option<&ServiceContract>, new: &ServiceContract, kept: &SchemaTexts) -> Duration {
-    let processor = ProcessTime::now();
+    let mut longest = Duration::ZERO;
     let mut times: Vec<Duration> = (0..runs)
         .map(|_| {
-            let begin = Instant::now();
+            let (begin, processor) = (Instant::now(), ProcessTime::now());
             let result = review(old, new, kept, Timestamp::UNIX_EPOCH, &|| true);
             let time = begin.elapsed();
+            longest = longest.max(processor.elapsed());
             assert!(result.is_admitted() && result.warnings().is_empty(), "{result:?}");
             time
         })
@@ -86,7 +87,7 @@ fn measured(what: &str, runs: usize, old: Option<&ServiceContract>, new: &Servic
     times.sort();
     let p99 = times[(runs * 99).div_ceil(100) - 1];
     println!("{what}: {runs} runs, p50 {:?}, p99 {p99:?}, most {:?}", times[runs / 2], times[runs - 1]);
-    processor.elapsed() / u32::try_from(runs).unwrap()
+    longest
 }
 
 #[test]
