@@ -191,6 +191,6 @@ mod tests {
         let pattern = Pattern::new("%a".repeat(2000) + "b", None).unwrap();
         let begin = ThreadTime::now();
         assert_eq!(pattern.matches("a".repeat(60_000).as_bytes()), Some(false));
-        assert!(begin.elapsed().as_secs() < 15, "{:?}", begin.elapsed());
+        assert!(begin.elapsed().as_secs() < 2, "{:?}", begin.elapsed());
     }
 }

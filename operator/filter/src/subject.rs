@@ -107,7 +107,7 @@ mod tests {
     fn many_hashes_take_no_long_time() {
         let begin = ThreadTime::now();
         assert!(!subject_matches(&("#.a.".repeat(1000) + "z"), &"a.".repeat(10_000)));
-        assert!(begin.elapsed().as_secs() < 15, "{:?}", begin.elapsed());
+        assert!(begin.elapsed().as_secs() < 2, "{:?}", begin.elapsed());
     }
 
     /// Matches recursively, as the wildcards are defined.
