@@ -13,10 +13,9 @@ fn binding(source: &str, to: &str, destination: &str, key: &str, arguments: &Val
 
 /// A virtual host as today's version makes it.
 pub fn made(seen: &ObservedVirtualHost) -> Value {
-    let queues = seen
-        .queues
-        .iter()
-        .map(|(name, queue)| (format!("queue {name}"), json!({"type": queue.kind.as_str(), "arguments": queue.arguments})));
+    let queues = seen.queues.iter().map(|(name, queue)| {
+        (format!("queue {name}"), json!({"type": queue.kind.as_str(), "arguments": queue.arguments.to_map()}))
+    });
     let exchanges = seen
         .exchanges
         .iter()

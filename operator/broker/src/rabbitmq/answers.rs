@@ -7,6 +7,7 @@ use entente_core::topology::model::{
     Arguments, Binding as BindingModel, DestinationKind, ExchangeDeclaration, Policy as PolicyModel, QueueKind,
 };
 use entente_core::topology::observed::{Counts, NodeName, ObservedQueue, QueueState, is_predeclared};
+use entente_core::topology::observed_arguments::ObservedArguments;
 use serde::Deserialize;
 use serde_json::Value;
 
@@ -98,7 +99,7 @@ pub struct Queue {
     kind: String,
     durable: bool,
     #[serde(default)]
-    arguments: Arguments,
+    arguments: ObservedArguments,
     leader: Option<String>,
     node: Option<String>,
     // Missing for a queue that is not replicated.
@@ -153,14 +154,13 @@ impl Queue {
     /// Returns the observed queue; `None` for a queue of unknown type. Plugins have types of their own, such as that
     /// for MQTT clients without a session. Entente's queues never have these types.
     pub fn observed(self, counts: &QueueCounts) -> Option<(String, ObservedQueue)> {
-        let Self { name, kind, durable, mut arguments, leader, node, members, online, state } = self;
+        let Self { name, kind, durable, arguments, leader, node, members, online, state } = self;
         let kind = match kind.as_str() {
             "quorum" => QueueKind::Quorum,
             "classic" => QueueKind::Classic,
             "stream" => QueueKind::Stream,
             _ => return None,
         };
-        arguments.remove("x-queue-type");
         let counts = counts.0.get(&name).copied();
         let leader = leader.or(node).filter(|name| !name.is_empty());
         // The only member of a queue without replication is on its leader's node. If one of the two lists is missing
@@ -323,7 +323,7 @@ mod tests {
         }))
         .unwrap();
         assert_eq!(name, "q");
-        assert_eq!(observed.arguments.keys().collect::<Vec<_>>(), ["x-single-active-consumer"]);
+        assert_eq!(observed.arguments.to_map().keys().collect::<Vec<_>>(), ["x-single-active-consumer"]);
         assert_eq!(observed.members, ["b".into(), "c".into()]);
         assert!(queue(json!({"name": "mqtt", "type": "rabbit_mqtt_qos0_queue", "durable": false})).is_none());
     }

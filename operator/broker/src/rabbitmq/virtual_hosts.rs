@@ -3,8 +3,9 @@
 use std::collections::BTreeMap;
 
 use entente_core::orphans::TaggedVirtualHost;
-use entente_core::topology::model::{Arguments, QueueKind};
+use entente_core::topology::model::QueueKind;
 use entente_core::topology::observed::{Counts, NodeName, ObservedQueue, ObservedVirtualHost, QueueState};
+use entente_core::topology::observed_arguments::ObservedArguments;
 use jiff::Timestamp;
 use serde::{Deserialize, Deserializer};
 use serde_json::json;
@@ -38,7 +39,7 @@ struct Queue {
     #[serde(rename = "type")]
     kind: Kind,
     durable: bool,
-    arguments: Arguments,
+    arguments: ObservedArguments,
     members: Vec<NodeIndex>,
     state: State,
 }
@@ -98,12 +99,7 @@ impl State {
 
 impl Queue {
     fn observed(self, nodes: &[NodeName]) -> (String, ObservedQueue) {
-        let Self { name, kind, durable, mut arguments, members, state } = self;
-        arguments.remove("x-queue-type");
-        if arguments.is_empty() {
-            // A map keeps its memory when its last entry is removed.
-            arguments.clear();
-        }
+        let Self { name, kind, durable, arguments, members, state } = self;
         let kind = match kind {
             Kind::Quorum => QueueKind::Quorum,
             Kind::Classic => QueueKind::Classic,
@@ -210,7 +206,7 @@ mod tests {
         let (name, observed) = virtual_hosts.remove(0).observed(&nodes, Timestamp::UNIX_EPOCH);
         assert_eq!((name.as_str(), observed.limits["max-queues"], observed.bindings.len()), ("shop", 5, 1));
         let queue = &observed.queues["q"];
-        assert_eq!(queue.arguments.keys().collect::<Vec<_>>(), ["x-single-active-consumer"]);
+        assert_eq!(queue.arguments.to_map().keys().collect::<Vec<_>>(), ["x-single-active-consumer"]);
         assert_eq!((queue.leader.as_deref(), queue.spare_members()), (Some("b"), Some(1)));
         assert_eq!(queue.counts, Some(Counts { ready: 3, unacknowledged: 1, delayed: 2, consumers: 2 }));
         assert_eq!((observed.queues["new"].counts, observed.queues["new"].spare_members()), (None, Some(1)));

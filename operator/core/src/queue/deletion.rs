@@ -84,6 +84,7 @@ mod tests {
     use crate::queue::validate::validate;
     use crate::resource::deletion;
     use crate::topology::diff::diff;
+    use crate::topology::observed_arguments::ObservedArguments;
 
     fn broker(spec: serde_json::Value, counts: Option<Counts>) -> ObservedVirtualHost {
         let queue = entente_crds::Queue::new("q", serde_json::from_value(spec).unwrap());
@@ -154,7 +155,7 @@ mod tests {
             let mut observed = broker(spec.clone(), Some(Counts::default()));
             // Another owner's queue has the name of a partition.
             let foreign_queue = observed.queues.get_mut("part.q.1").unwrap();
-            (foreign_queue.arguments, foreign_queue.counts) = (crate::topology::model::Arguments::default(), Some(full));
+            (foreign_queue.arguments, foreign_queue.counts) = (ObservedArguments::default(), Some(full));
             let Decision::Delete { plan, .. } = deletion(&queue("q"), &observed) else { panic!("nothing to delete") };
             plan.actions().for_each(|action| observed.apply(action));
             assert_eq!(observed.queues.keys().collect::<Vec<_>>(), ["part.q.1"], "{policy}");
@@ -162,7 +163,7 @@ mod tests {
         }
         let spec = json!({"deletionPolicy": "DeleteIfEmpty"});
         let mut observed = broker(spec.clone(), Some(full));
-        observed.queues.get_mut("q").unwrap().arguments.clear();
+        observed.queues.get_mut("q").unwrap().arguments = ObservedArguments::default();
         let queue = entente_crds::Queue::new("q", serde_json::from_value(spec).unwrap());
         assert_eq!(deletion(&queue, &observed), Decision::Release);
     }

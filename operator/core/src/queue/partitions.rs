@@ -106,8 +106,8 @@ mod tests {
         let observed = made(spec);
         assert_eq!(observed.queues.keys().collect::<Vec<_>>(), ["part.q.0", "part.q.1", "q.dead"]);
         for (name, queue) in super::existing("q", &observed) {
-            assert_eq!(queue.arguments["x-single-active-consumer"], json!(true), "{name}");
-            assert_eq!(queue.arguments["x-dead-letter-routing-key"], json!("q"), "{name}");
+            assert_eq!(queue.arguments.to_map()["x-single-active-consumer"], json!(true), "{name}");
+            assert_eq!(queue.arguments.to_map()["x-dead-letter-routing-key"], json!("q"), "{name}");
         }
         let policy = &observed.policies["entente.queue.q"];
         assert_eq!((policy.pattern.as_str(), policy.definition["max-length"].clone()), ("^part\\.q\\.[0-9]+$", json!(7)));

@@ -84,7 +84,7 @@ pub(super) fn check_queue(declared: &QueueDeclaration, existing: &ObservedQueue)
     if !existing.durable {
         differences.push("durable: declared true, found false".to_owned());
     }
-    compare_arguments(&declared.arguments, &existing.arguments, &mut differences);
+    compare_arguments(&declared.arguments, &existing.arguments.to_map(), &mut differences);
     conflict_if_different("queue", &declared.name, &differences)
 }
 

@@ -15,6 +15,7 @@ pub mod hash_exchange;
 pub mod model;
 pub mod names;
 pub mod observed;
+pub mod observed_arguments;
 pub mod owner;
 pub mod plan;
 pub mod reserved_names;

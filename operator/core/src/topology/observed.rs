@@ -5,7 +5,8 @@ use std::sync::Arc;
 
 use jiff::Timestamp;
 
-use super::model::{Arguments, Binding, DestinationKind, ExchangeDeclaration, Policy, QueueKind};
+use super::model::{Binding, DestinationKind, ExchangeDeclaration, Policy, QueueKind};
+use super::observed_arguments::ObservedArguments;
 use super::plan::Action;
 
 /// RabbitMQ's name of a node. Shared, since each of thousands of queues names its nodes seven times.
@@ -15,8 +16,7 @@ pub type NodeName = Arc<str>;
 #[derive(Clone, Debug, PartialEq)]
 pub struct ObservedQueue {
     pub kind: QueueKind,
-    /// Arguments without `x-queue-type`.
-    pub arguments: Arguments,
+    pub arguments: ObservedArguments,
     /// Whether the queue survives a restart of the broker.
     pub durable: bool,
     /// Node of the leader; `None` if the broker did not report it.
@@ -33,7 +33,7 @@ impl ObservedQueue {
     /// Returns the state of a queue that was just declared: nothing but the declaration is known.
     pub fn declared(kind: QueueKind) -> Self {
         let (members, online) = (Vec::new(), Vec::new());
-        Self { kind, arguments: Arguments::default(), durable: true, leader: None, members, online, counts: None }
+        Self { kind, arguments: ObservedArguments::default(), durable: true, leader: None, members, online, counts: None }
     }
 
     /// Returns how many more members may fail: the running members beyond a majority. A negative number says how many
@@ -202,7 +202,7 @@ impl ObservedVirtualHost {
                     self.queues.remove(&queue.name);
                 }
                 self.queues.entry(queue.name.clone()).or_insert_with(|| ObservedQueue {
-                    arguments: queue.arguments.clone(),
+                    arguments: queue.arguments.clone().into(),
                     ..ObservedQueue::declared(queue.kind)
                 });
             }
@@ -222,7 +222,7 @@ impl ObservedVirtualHost {
 
 #[cfg(test)]
 mod tests {
-    use super::super::model::QueueDeclaration;
+    use super::super::model::{Arguments, QueueDeclaration};
     use super::*;
 
     /// State that is read while somebody deletes an exchange.
