@@ -21,6 +21,7 @@ pub mod client_features;
 pub mod connection;
 pub mod contract_refusals;
 pub mod debounce;
+mod declaration_limit;
 pub mod event_batches;
 pub mod events;
 pub mod external;

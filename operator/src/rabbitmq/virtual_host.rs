@@ -11,6 +11,7 @@ use entente_core::topology::plan::Action;
 use jiff::Timestamp;
 use tokio::sync::Semaphore;
 
+use super::declaration_limit::DeclarationLimit;
 use super::own_writes::{OwnWrites, is_foreign_change, is_observed};
 use super::writes::{CREATIONS_OF_VIRTUAL_HOST, WRITES_OF_VIRTUAL_HOST};
 
@@ -26,6 +27,9 @@ pub struct VirtualHostCache {
     /// Writes from before a read began would also be applied to its answer.
     reading: tokio::sync::Mutex<()>,
     pub writes: Semaphore,
+    pub(super) declarations: DeclarationLimit,
+    /// Deletions of queues wait here before they wait for `writes`: otherwise each other write would wait for hundreds of them.
+    pub(super) deletions: Semaphore,
     /// Limits the new objects that are set up at once.
     pub(super) creations: Semaphore,
     state: Mutex<State>,
@@ -59,6 +63,8 @@ impl VirtualHostCache {
             byte_limit: tokio::sync::Mutex::default(),
             reading: tokio::sync::Mutex::default(),
             writes: Semaphore::new(WRITES_OF_VIRTUAL_HOST),
+            declarations: DeclarationLimit::default(),
+            deletions: Semaphore::new(WRITES_OF_VIRTUAL_HOST),
             creations: Semaphore::new(CREATIONS_OF_VIRTUAL_HOST),
             state: Mutex::default(),
         }

@@ -79,12 +79,16 @@ impl BrokerConnection {
     }
 
     async fn write(&self, virtual_host: &VirtualHostCache, action: &Action) -> Result<(), BrokerError> {
-        // Neither semaphore is ever closed. If one were, writing without a limit would still be right.
+        let declaration = if matches!(action, Action::DeclareQueue(_)) { virtual_host.declarations.begin().await } else { None };
+        let _deletion =
+            if matches!(action, Action::DeleteQueue { .. }) { virtual_host.deletions.acquire().await.ok() } else { None };
+        // No semaphore is ever closed. If one were, writing without a limit would still be right.
         let _permit_of_virtual_host = virtual_host.writes.acquire().await.ok();
         let _permit_of_broker = self.writes.acquire().await.ok();
         let begin = Instant::now();
         let mut result = self.call("write", |admin| admin.execute(&virtual_host.name, action)).await;
-        if matches!(action, Action::DeclareQueue(_)) {
+        if let Some(declaration) = declaration {
+            declaration.end(begin.elapsed());
             self.slow_declarations.record(begin, Instant::now());
         }
         if matches!(result, Err(BrokerError::Admin(AdminError::Unauthorized))) {
@@ -126,7 +130,8 @@ mod tests {
     use entente_core::client::password_hash::PasswordHash;
     use entente_core::topology::model::{Arguments, Binding, QueueDeclaration, QueueKind};
     use entente_core::topology::virtual_host::virtual_host;
-    use futures::FutureExt;
+    use futures::stream::FuturesUnordered;
+    use futures::{FutureExt, StreamExt};
 
     use super::*;
     use crate::rabbitmq::connection::tests::connection;
@@ -209,6 +214,26 @@ mod tests {
             [CREATIONS_OF_VIRTUAL_HOST, CREATIONS_OF_BROKER - CREATIONS_OF_VIRTUAL_HOST, 0]
         );
         connection.ensure_virtual_host(&hosts[0], &virtual_host("crowd", "u"), &[]).await.unwrap();
+    }
+
+    /// Seen: while Queues of a namespace were deleted, its new Clients waited a minute for each write.
+    #[tokio::test]
+    async fn a_write_does_not_wait_for_all_deletions_in_its_virtual_host() {
+        let (broker, connection) = connection();
+        let host = connection.virtual_host("shop");
+        connection.ensure_read(&host).await.unwrap();
+        connection.ensure_virtual_host(&host, &virtual_host("shop", "u"), &[]).await.unwrap();
+        broker.take_written();
+        let queue = QueueDeclaration { name: "new".into(), kind: QueueKind::Quorum, arguments: Arguments::new() };
+        let deletions = (0..100).map(|number| Action::DeleteQueue { name: format!("old{number}") });
+        let actions: Vec<_> = deletions.chain([Action::DeclareQueue(queue)]).collect();
+        let busy = host.writes.acquire_many(WRITES_OF_VIRTUAL_HOST.try_into().unwrap()).await.unwrap();
+        let mut writes: FuturesUnordered<_> = actions.iter().map(|action| connection.write(&host, action)).collect();
+        assert!(tokio::task::unconstrained(writes.next()).now_or_never().is_none());
+        drop(busy);
+        writes.count().await;
+        let place = broker.take_written().iter().position(|written| written.contains("new")).unwrap();
+        assert!(place <= 2 * WRITES_OF_VIRTUAL_HOST, "{place}");
     }
 
     #[tokio::test]
