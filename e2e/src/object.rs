@@ -114,6 +114,22 @@ impl<K: Kind> Objects<K> {
         Ok(())
     }
 
+    /// Deletes all objects and waits until they are deleted.
+    pub async fn delete_all(&self, limit: Duration) -> Result<()> {
+        let kind = K::kind(&());
+        // The API server ends a request after a minute, which is too short for a thousand.
+        wait_until(&format!("the deletion of all {kind}s is accepted"), limit, async || {
+            self.api.delete_collection(&DeleteParams::default(), &ListParams::default()).await?;
+            Ok(true)
+        })
+        .await?;
+        wait_until(&format!("all {kind}s are deleted"), limit, async || {
+            Ok(self.api.list(&ListParams::default().limit(1)).await?.items.is_empty())
+        })
+        .await
+        .map(drop)
+    }
+
     /// Waits until an object is deleted.
     pub async fn wait_deleted(&self, name: &str, limit: Duration) -> Result<Duration> {
         wait_until(&format!("{} {name} is deleted", K::kind(&())), limit, async || Ok(self.api.get_opt(name).await?.is_none()))

@@ -138,18 +138,7 @@ impl TestContext {
 
     /// Deletes all Queues of the namespace and waits until they are deleted.
     pub async fn delete_all(&self, limit: Duration) -> Result<()> {
-        let queues = self.queues();
-        // The API server ends a request after a minute, which is too short for a thousand.
-        wait_until("the deletion of all Queues is accepted", limit, async || {
-            queues.delete_collection(&DeleteParams::default(), &ListParams::default()).await?;
-            Ok(true)
-        })
-        .await?;
-        wait_until("all Queues are deleted", limit, async || {
-            Ok(queues.list(&ListParams::default().limit(1)).await?.items.is_empty())
-        })
-        .await
-        .map(drop)
+        Objects::<Queue>::of(&self.cluster, &self.namespace).delete_all(limit).await
     }
 
     /// Changes a Queue by a merge patch.

@@ -12,7 +12,7 @@ use entente_e2e::report::Report;
 use entente_e2e::test_context::{TestContext, with_test_context};
 use entente_e2e::wait::{seconds, wait_until};
 use futures::{StreamExt, TryStreamExt, stream};
-use kube::api::{DeleteParams, ListParams};
+use kube::api::ListParams;
 use serde_json::json;
 
 const SIZES: [usize; 4] = [1, 10, 100, 1_000];
@@ -165,14 +165,8 @@ async fn arrival(context: &TestContext, connection: &Connection, size: usize, ca
 
 /// Deletes the Subscriptions before the namespace. The deletion of this many takes longer than the time limit for a namespace.
 async fn unsubscribe(context: &TestContext) -> Result<()> {
-    let objects = subscriptions(context);
     let begun = Instant::now();
-    objects.api.delete_collection(&DeleteParams::default(), &ListParams::default()).await?;
-    wait_until("all Subscriptions are deleted", seconds(600), async || {
-        pause_for_list(1_000).await;
-        Ok(objects.api.list(&ListParams::default()).await?.items.is_empty())
-    })
-    .await?;
+    subscriptions(context).delete_all(seconds(600)).await?;
     println!("all deleted after {:.0} s", begun.elapsed().as_secs_f64());
     let left = context.broker.queue_names(&context.namespace).await?;
     ensure!(left.iter().all(|name| !name.starts_with("subscription.")), "queues are left: {left:?}");
