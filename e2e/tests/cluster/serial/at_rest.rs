@@ -1,4 +1,5 @@
-//! Nothing changes, so nothing is written (invariant I6). Counted by the receivers: audit log and the broker's access log.
+//! Nothing changes, so nothing is written (invariant I6) and little is read, however many namespaces there are (I7). Counted by
+//! the receivers: audit log and the broker's access log. It is one test, since it mostly waits.
 
 use std::time::Duration;
 
@@ -6,12 +7,18 @@ use anyhow::{Result, ensure};
 use entente_crds::Broker;
 use entente_e2e::cluster::SYSTEM;
 use entente_e2e::object::{Objects, status};
+use entente_e2e::tenants::Tenants;
 use entente_e2e::test_context::{TestContext, with_test_context};
 use entente_e2e::wait::{seconds, wait_until};
 use entente_e2e::{access_log, audit, operator};
 use serde_json::json;
 
 const QUEUES: usize = 200;
+const NAMESPACES: usize = 50;
+/// How long requests to the broker are counted.
+const COUNTED: Duration = Duration::from_secs(30);
+/// The operator looks at metrics, nodes, users and virtual hosts: some thirty times a minute in all.
+const REQUESTS: usize = 40;
 
 /// Longer than a resync (60 s), in which everything is looked at once more. `make test-release` rests for three of them.
 fn rest() -> Duration {
@@ -84,30 +91,46 @@ async fn check_writes(context: &TestContext, what: &str, api: &[audit::Write], b
     Ok(())
 }
 
+async fn little_is_read(context: &TestContext) -> Result<()> {
+    let mark = access_log::mark(&context.cluster).await?;
+    tokio::time::sleep(COUNTED).await;
+    let asked = access_log::requests_since(&context.cluster, &mark).await?;
+    println!("{} requests within {COUNTED:?}", asked.len());
+    ensure!(asked.len() <= REQUESTS, "{} requests: {:?}", asked.len(), access_log::tally(&asked));
+    Ok(())
+}
+
+async fn rest_and_restart(context: &TestContext, tenants: &Tenants) -> Result<()> {
+    // These come first: a status of the Broker that counts all Queues below is final for these, too.
+    tenants.create(0..NAMESPACES).await?;
+    tenants.wait_complete().await?;
+    context.create_many("q", QUEUES / 2, &json!({"deletionPolicy": "Delete"})).await?;
+    context.create_many("p", QUEUES / 2, &json!({"deletionPolicy": "Delete", "maxLength": 100})).await?;
+    println!("{QUEUES} Queues Ready in {:?}", context.wait_all_ready(seconds(120)).await?);
+    uses_are_reported(context).await?;
+    settle(context).await?;
+    nothing_written(context, &format!("at rest for {:?}", rest()), async || {
+        tokio::time::sleep(rest().saturating_sub(COUNTED)).await;
+        little_is_read(context).await
+    })
+    .await?;
+    nothing_written(context, "restart", async || {
+        operator::restart(&context.cluster).await?;
+        tokio::time::sleep(seconds(20)).await;
+        Ok(())
+    })
+    .await
+}
+
 #[tokio::test]
-async fn i6_nothing_is_written_at_rest_nor_by_a_restart() -> Result<()> {
+async fn i6_i7_fifty_namespaces_at_rest_cause_few_reads_and_no_write_and_leave_nothing() -> Result<()> {
     with_test_context("rest", async |context| {
         context.wait_earlier_deleted().await?;
-        context.create_many("q", QUEUES / 2, &json!({"deletionPolicy": "Delete"})).await?;
-        context.create_many("p", QUEUES / 2, &json!({"deletionPolicy": "Delete", "maxLength": 100})).await?;
-        println!("{QUEUES} Queues Ready in {:?}", context.wait_all_ready(seconds(120)).await?);
-        uses_are_reported(context).await?;
-        settle(context).await?;
-        let outcome = async {
-            nothing_written(context, &format!("{QUEUES} Queues at rest for {:?}", rest()), async || {
-                tokio::time::sleep(rest()).await;
-                Ok(())
-            })
-            .await?;
-            nothing_written(context, &format!("restart with {QUEUES} unchanged Queues"), async || {
-                operator::restart(&context.cluster).await?;
-                tokio::time::sleep(seconds(20)).await;
-                Ok(())
-            })
-            .await
-        }
-        .await;
-        context.delete_all(seconds(120)).await?;
+        let tenants = Tenants::begin().await?;
+        let outcome = rest_and_restart(context, &tenants).await;
+        println!("the namespaces were gone after {:?}", tenants.remove(0..NAMESPACES).await?);
+        // An empty virtual host is deleted after a minute.
+        tokio::try_join!(tenants.wait_virtual_hosts_left(0), context.delete_all(seconds(120)))?;
         outcome
     })
     .await

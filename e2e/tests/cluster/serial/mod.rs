@@ -5,7 +5,6 @@ mod at_rest;
 mod crash;
 mod deletions;
 mod drift;
-mod many;
 mod promises;
 mod retention;
 mod scaling;
