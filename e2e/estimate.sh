@@ -1,34 +1,32 @@
 # shellcheck shell=bash
 # Sourced by test.sh: how long the rest of a run takes.
 
-# The parts that `make test` waits for, in their order, with the seconds that each takes on two cores: with everything built, and on a new machine.
+# The parts that `make test` waits for, in their order, with the seconds that each takes on two slow cores: with everything built, and in a clean clone.
 PARTS='
-cluster                    15    45
-images                     15   590
-end-to-end tests compiled  10   110
-installation               60    70
-chart tests                40    40
-end to end               1400  1400
-client libraries           60    90
-upgrade and uninstallation 60    60
-README and quickstart     100   120
-broker image              300   300
+cluster                    20    45
+images                      3   770
+end-to-end tests compiled   3   210
+installation               65    70
+chart tests                50    50
+end to end               1750  1750
+client libraries           70    80
+upgrade and uninstallation 55    55
+README and quickstart     110   260
+broker image              470   600
 '
 # The column that holds, counted from the right. A clean clone has yet to compile, whatever is cached.
 if [ -x "$ROOT/target/release/entente-operator" ]; then COLUMN=1; else COLUMN=0; fi
 
-# expected PART: by the table, the seconds from this part to the end, and those before it.
-expected() {
-  awk -v part="$1" -v column="$COLUMN" '
-    NF { name = $0; sub(/ +[0-9]+ +[0-9]+$/, "", name); begun = begun || name == part; if (begun) rest += $(NF - column); else before += $(NF - column) }
-    END { print rest + 0, before + 0 }' <<<"$PARTS"
-}
-
-# estimate PART: a text such as " (7 min gone, about 20 min left)". The table is corrected by how long the parts before took on this machine.
+# estimate PART: a text such as " (7 min gone, about 20 min left)". The table is corrected by the parts that have ended. A time between the two
+# columns says nothing about the machine: that part had some of its work to do.
 estimate() {
-  local rest before
-  read -r rest before < <(expected "$1")
-  [ "$rest" -gt 0 ] || return 0
-  if [ "$before" -gt 60 ]; then rest=$((rest * SECONDS / before)); fi
-  echo " ($((SECONDS / 60)) min gone, about $(((rest + 30) / 60)) min left)"
+  { cat "$LOGS"/*.result 2>/dev/null || true; echo "$PARTS"; } | awk -v part="$1" -v column="$COLUMN" -v gone="$SECONDS" '
+    /^[0-9]/ { name = $0; sub(/^[0-9 ]+/, "", name); took[name] = $3; next }
+    NF {
+      name = $0; sub(/ +[0-9]+ +[0-9]+$/, "", name); begun = begun || name == part
+      if (begun) { rest += $(NF - column); next }
+      real += took[name]
+      expected += took[name] < $(NF - 1) ? $(NF - 1) : took[name] > $NF ? $NF : took[name]
+    }
+    END { if (rest) printf " (%d min gone, about %d min left)", gone / 60, (rest * (expected > 120 ? real / expected : 1) + 30) / 60 }'
 }
