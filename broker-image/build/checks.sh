@@ -4,7 +4,9 @@
 
 # members N COUNT: node N serves, and sees COUNT running members.
 members() {
-  [ "$(api "$1" GET nodes 2>/dev/null | jq '[.[] | select(.running)] | length' 2>/dev/null)" = "$2" ]
+  local nodes
+  # Mostly it does not serve yet, and a start of jq would take the processor from it.
+  nodes=$(api "$1" GET nodes 2>/dev/null) && [ "$(jq '[.[] | select(.running)] | length' <<<"$nodes" 2>/dev/null)" = "$2" ]
 }
 one_cluster() { members 0 3 && members 1 3 && members 2 3; }
 start_all() { for n in 0 1 2; do node_start "$n"; done; }
