@@ -1,6 +1,6 @@
 //! Declares fewer queues at once while the broker is slow.
 //!
-//! Nodes that lack processor time declare no more queues for more requests. Each one only takes longer, and so do those of
+//! Nodes that lack processor time gain little by more requests at once. Each one takes longer, and so do those of
 //! other namespaces (invariant I7).
 
 use std::sync::Mutex;
@@ -9,8 +9,9 @@ use std::time::Duration;
 use tokio::sync::{Semaphore, SemaphorePermit};
 
 use super::connection::lock;
+use super::writes::WRITES_OF_VIRTUAL_HOST;
 
-const MOST: usize = 8;
+const MOST: usize = WRITES_OF_VIRTUAL_HOST;
 /// One declaration computes while the other waits for the disk.
 const LEAST: usize = 2;
 /// A declaration that takes longer lowers the limit by one, and any other raises it. Alone, one takes some hundredths of a second.
