@@ -49,8 +49,9 @@ spawn() {
       fd=${fd##*/}
       if [ "$fd" -gt 2 ]; then eval "exec $fd>&-"; fi
     done
-    # Nor its environment: a proxy setting would send the cluster's own traffic elsewhere.
-    exec setsid env -i PATH=/usr/local/sbin:/usr/local/bin:/usr/sbin:/usr/bin:/sbin:/bin HOME=/ "$@" </dev/null >>"$STATE/log/$name.log" 2>&1
+    # Nor its environment: a proxy setting would send the cluster's own traffic elsewhere. All are written in Go: with GOGC they collect
+    # garbage half as often, and leave that time to the tests.
+    exec setsid env -i PATH=/usr/local/sbin:/usr/local/bin:/usr/sbin:/usr/bin:/sbin:/bin HOME=/ GOGC=200 "$@" </dev/null >>"$STATE/log/$name.log" 2>&1
   ) &
 }
 
