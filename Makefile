@@ -8,7 +8,7 @@ MAKEFLAGS += --no-print-directory
 # Prints what is done, and how long it took.
 TIMED := e2e/timed.sh
 # One profile and one selection of packages everywhere: another selection would have other features, and compile the dependencies again.
-CARGO_FLAGS := --release --workspace --locked
+CARGO_FLAGS := --release --workspace --locked --features entente-e2e/measurements
 
 .PHONY: help
 help: ## this list

@@ -7,8 +7,9 @@ CACHE=${ENTENTE_CACHE:-$HOME/.cache/entente}
 IMAGES=${ENTENTE_IMAGES:-$CACHE/images}
 ENV_FILE=/var/lib/entente-e2e/env
 SYSTEM=entente-system
-# Another selection of packages would have other features, and compile the dependencies again.
-CARGO_FLAGS=(--release --workspace --locked)
+# Another selection of packages would have other features, and compile the dependencies again. The plugin is in no image, and takes minutes to
+# optimise: tests go without.
+CARGO_FLAGS=(--release --workspace --locked --config profile.release.package.kubectl-entente.opt-level=0)
 export CARGO_TERM_COLOR=${CARGO_TERM_COLOR:-auto}
 cd "$ROOT" || exit 1
 

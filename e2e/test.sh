@@ -87,7 +87,7 @@ licences() {
 # The end-to-end tests are no part of all targets: `cargo test` would run them.
 clippy() {
   local targets
-  for targets in --all-targets "--test=cluster"; do cargo clippy "${CARGO_FLAGS[@]}" "$targets" -- -D warnings || return 1; done
+  for targets in --all-targets "--test=cluster"; do cargo clippy "${CARGO_FLAGS[@]}" --all-features "$targets" -- -D warnings || return 1; done
 }
 
 # The test has no dependencies: compiled alone it takes a second.
@@ -122,7 +122,7 @@ if [ "$what" = beside ]; then
   # By this the tests know that the time is free for them, see e2e/src/idle_cpu.rs.
   renice -n 19 -p $$ >/dev/null
   lints measured
-  unit_tests measured
+  LIBRARIES=optimised unit_tests measured
   measured "documents of contracts" e2e/documents/check.sh
   measured "client programs" e2e/clients/lint.sh
   measured "console" e2e/console/test.sh
@@ -158,8 +158,10 @@ if part "installation" e2e/install.sh e2e/values.yaml; then
   part "upgrade and uninstallation" e2e/upgrade.sh || true
   part "README and quickstart" e2e/installation/with-registry.sh e2e/installation/quickstart.sh || true
 fi
-part "broker image" env "BROKER_ARCHIVE=$IMAGES/broker.tar" "ROUNDS=${ROUNDS:-3}" broker-image/build/test.sh || true
+part "broker image" env "BROKER_ARCHIVE=$IMAGES/broker.tar" "ROUNDS=${ROUNDS:-1}" broker-image/build/test.sh || true
 say "lints and unit tests, which ran beside the others"
 wait "$beside" || true
 for name in "${BESIDE[@]}"; do counted "$name" || true; done
+# Kept beyond the clone: whoever finds a run slow can see which part has grown.
+printf '%s\n' "$(date -u +%FT%TZ) $(git rev-parse --short HEAD 2>/dev/null) $SECONDS s" "${summary[@]}" '' >>"$CACHE/test-times.log"
 finish

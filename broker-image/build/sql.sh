@@ -113,7 +113,7 @@ part_sql() {
   check "queue rebind" classic_queue rebind
   check "exchange rebind" exchange rebind
   check "some rebinds, so that all code is loaded" rebound 300
-  local rebinds=$((ROUNDS * 200)) atoms memory begin=$SECONDS
+  local rebinds=$((ROUNDS > 3 ? ROUNDS * 200 : 600)) atoms memory begin=$SECONDS
   # Memory first: to ask for it makes some hundred atoms once.
   memory=$(memory) atoms=$(atoms)
   check "$rebinds rebinds, each with filters of its own, and a message by each" rebound "$rebinds"

@@ -5,7 +5,7 @@
 # buildah, curl, jq, iproute2 and util-linux. Builds the image first, if it is not the current one.
 #
 #   smoke      formation, plugins, the SQL exchange, quorum queues, restarts in every order
-#   sql        the SQL exchange: filters that change while messages flow, odd messages, alternate exchanges, ROUNDS × 200 rebinds
+#   sql        the SQL exchange: filters that change while messages flow, odd messages, alternate exchanges, ROUNDS × 200 rebinds, at least 600
 #   clients    what Clients reach by the ways of their libraries, and what not
 #   disks      nodes that lose their disk, and a node 0 that must not make a second cluster
 #   damage     a node whose files are damaged, and when it goes on without them
