@@ -16,6 +16,7 @@ use entente_core::broker::names::ports;
 use entente_crds::grant::Verb;
 use k8s_openapi::api::core::v1::Pod;
 use kube::Api;
+use tokio::time::Instant;
 
 use crate::cluster::Cluster;
 use crate::queue_name::FoundQueue;
@@ -91,7 +92,7 @@ impl Access {
     pub async fn management(&self) -> Result<(RabbitMq, PortForward)> {
         let Credentials { host, amqp_port: _, username, password, ca } = &self.credentials;
         let (scheme, port) = if ca.is_some() { ("https", ports::MANAGEMENT_TLS) } else { ("http", ports::MANAGEMENT) };
-        let port = PortForward::open(self.pods.clone(), &self.pod, u16::try_from(port).context("invalid port")?).await?;
+        let port = self.forward(u16::try_from(port).context("invalid port")?).await?;
         let endpoint = Endpoint {
             uri: format!("{scheme}://{host}:{}", port.address.port()),
             username: username.clone(),
@@ -105,7 +106,7 @@ impl Access {
     /// Returns the options of AMQP connections, and the port that must stay open for them.
     pub async fn amqp(&self) -> Result<(ConnectOptions, PortForward)> {
         let Credentials { host, amqp_port, username, password, ca } = &self.credentials;
-        let port = PortForward::open(self.pods.clone(), &self.pod, *amqp_port).await?;
+        let port = self.forward(*amqp_port).await?;
         let options = ConnectOptions {
             tls: ca.as_ref().map(|ca| Tls::from_ca_pem(ca, host)).transpose()?,
             virtual_host: self.virtual_host.clone(),
@@ -116,8 +117,12 @@ impl Access {
 
     /// Opens the port on which the Broker lets people look into queues.
     pub async fn look(&self) -> Result<PortForward> {
-        let port = u16::try_from(ports::LOOK).context("invalid port")?;
-        PortForward::open(self.pods.clone(), &self.pod, port).await
+        self.forward(u16::try_from(ports::LOOK).context("invalid port")?).await
+    }
+
+    async fn forward(&self, port: u16) -> Result<PortForward> {
+        let retry_until = self.relay.as_ref().map_or_else(Instant::now, |relay| relay.starting_until);
+        PortForward::open(self.pods.clone(), &self.pod, port, retry_until).await
     }
 
     /// Removes what was created for this way.

@@ -20,6 +20,9 @@ use crate::cluster::Cluster;
 
 /// Time within which the pod must run.
 const START_TIMEOUT: Duration = Duration::from_mins(1);
+/// Time after the pod is ready in which it may not relay yet: no probe reaches its loopback address, and the cluster's network may
+/// let a new pod through a moment later.
+const START_GRACE: Duration = Duration::from_secs(10);
 /// Time after which the pod is removed, even if connections are open.
 const LIFETIME_SECONDS: u32 = 12 * 3600;
 /// The `ConfigMap` in the operator's namespace that names the operator's image. Everybody may read it.
@@ -30,6 +33,8 @@ pub struct Relay {
     jobs: Api<Job>,
     job: String,
     pub pod: String,
+    /// Until then, a connection without an answer is worth another try.
+    pub starting_until: Instant,
 }
 
 impl Relay {
@@ -44,9 +49,9 @@ impl Relay {
         let job = job.context("the pod that relays to the Broker cannot be created")?.name_any();
         let pods: Api<Pod> = Api::namespaced(cluster.client.clone(), &cluster.namespace);
         match wait_until_ready(&pods, &job).await {
-            Ok(pod) => Ok(Self { jobs, job, pod }),
+            Ok(pod) => Ok(Self { jobs, job, pod, starting_until: Instant::now() + START_GRACE }),
             Err(error) => {
-                Self { jobs, job, pod: String::new() }.stop().await;
+                Self { jobs, job, pod: String::new(), starting_until: Instant::now() }.stop().await;
                 Err(error)
             }
         }
