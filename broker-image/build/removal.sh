@@ -36,7 +36,8 @@ part_removal() {
   # Asked of the node itself: the Service may lead there.
   check "it stops" removal_says 2 2 stopping
   check "and is forgotten" until_true 30 removal_says 0 2 gone
-  check "two nodes are members" knows 2
+  # The node that is asked may learn of it a moment after the cluster has decided.
+  check "two nodes are members" until_true 2 knows 2
   check "asked again, a node that is gone is unknown" refused_with "member of the cluster"
   check "one that nobody takes away comes back by itself" until_true 60 runs 3
   check "with an empty disk" log_says 2 "entente: joining has failed"
