@@ -23,8 +23,9 @@ else
   # On a new machine it takes minutes, and it is known how much there is to do.
   note "downloading crates"
   cargo fetch --locked --quiet
-  crates=$(cargo tree --locked -p entente-operator -p entente-apps -e normal,build --prefix none | sort -u | wc -l)
-  "${build[@]}" 2>&1 | e2e/progress.sh "$crates" "crates compiled" '^ *Compiling '
+  crates=$(cargo tree --locked -p entente-operator -p entente-apps -e normal,build --prefix none | sed 's/ (\*)$//' | sort -u | grep -c .)
+  # Cargo names a crate as it begins, and the largest come last.
+  "${build[@]}" 2>&1 | e2e/progress.sh "$crates" "crates begun" '^ *Compiling ' 25
 fi
 wait "$broker" || { cat "$log" >&2; exit 1; }
 cat "$log"
