@@ -3,16 +3,16 @@
 
 # The parts that `make test` waits for, in their order, with the seconds that each takes on two slow cores: with everything built, and in a clean clone.
 PARTS='
-cluster                    20    45
-images                      3   770
-end-to-end tests compiled   3   210
-installation               65    70
-chart tests                50    50
-end to end               1750  1750
+cluster                    25   350
+images                      3   750
+end-to-end tests compiled   1   110
+installation               55    60
+chart tests                40    40
+end to end               1640  1740
 client libraries           70    80
 upgrade and uninstallation 55    55
-README and quickstart     110   260
-broker image              470   600
+README and quickstart     140   170
+broker image              400   720
 '
 # The column that holds, counted from the right. A clean clone has yet to compile, whatever is cached.
 if [ -x "$ROOT/target/release/entente-operator" ]; then COLUMN=1; else COLUMN=0; fi
