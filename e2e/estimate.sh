@@ -2,6 +2,7 @@
 # Sourced by test.sh: how long the rest of a run takes.
 
 # The parts that `make test` waits for, in their order, with the seconds that each takes on two slow cores: with everything built, and in a clean clone.
+# In a clean clone the last one includes the wait for lints and unit tests.
 PARTS='
 cluster                    25   350
 images                      3   750
